@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/replication/internal/hearing"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -210,5 +211,46 @@ func TestPrimaryStopsStandingAsideForANeedlessRemoval(t *testing.T) {
 	beat()
 	if m.primary.health.StandsAside() {
 		t.Error("the primary still stands aside, although the replica echoes its probes")
+	}
+}
+
+// Of a shard of three, the primary has removed node 3, which is no voter, and does not reach node 2.
+func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
+	const late = time.Second
+	for name, test := range map[string]struct {
+		// These say what the removed replica answers.
+		beacons, calls bool
+		// delay is that of the primary, as the voter finds it.
+		delay       time.Duration
+		standsAside bool
+	}{
+		"it answers only calls": {false, true, 0, true},
+		"it is down":            {false, false, late, false},
+		"it catches up":         {true, true, 0, false},
+		"it catches up from a primary that is blamed": {true, true, late, true},
+	} {
+		m, replicas := primaryWithReplicas(t, 2)
+		needed, removed := replicas[0], replicas[1]
+		m.config, _ = m.config.Apply(topology.SetVoters{Voters: []wire.NodeID{m.start.Self, needed.id}})
+		m.options.Minimum = 2
+		m.shard.Members = m.shard.InSync
+		m.shard.InSync, m.shard.Starts = m.shard.InSync[:2], m.shard.Starts[:2]
+		var called []wire.NodeID
+		m.start.Call = func(to wire.NodeID, _ uint64) { called = append(called, to) }
+		for range 3 * beats {
+			if test.beacons {
+				answer(m, removed)
+			}
+			called = nil
+			beatWithReport(m)
+			for _, id := range called {
+				if id == needed.id || test.calls {
+					m.hearing.Answered(m.now, id, 1, m.now, []hearing.Delay{{Member: m.start.Self, Worst: test.delay}, {Member: needed.id}})
+				}
+			}
+		}
+		if got := m.primary.health.StandsAside(); got != test.standsAside {
+			t.Errorf("%s, and the primary stands aside: %t", name, got)
+		}
 	}
 }

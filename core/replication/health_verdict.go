@@ -35,20 +35,34 @@ func (m *Machine) workingMembers() int {
 	return working
 }
 
-// missesNeededReplicas reports whether too few members work to commit anything, and the replicas that this
-// primary cannot reach would be enough without it. It can never remove them, so it waits for no verdict.
-// A replica that answers no call of the hearing does not count: it is probably down or cut off, and a primary
+// missesNeededReplicas reports whether too few members work to commit anything, and a replica that this
+// primary cannot reach would have enough of them. The primary can never remove that replica, so it waits for
+// no verdict on it.
+//
+// The successor can use any member, in sync or not, that this primary cannot reach either. If the voters find
+// this primary at fault, it can also use one that answers beacons, and may still never finish catching up. A
+// member that answers no call of the hearing does not count: it is probably down or cut off, and a primary
 // that stands aside would resume later when it returns.
 func (m *Machine) missesNeededReplicas() bool {
-	unreachable, hasSuccessor := 0, false
-	for _, f := range m.primary.others {
+	if !m.ownsEpoch() || m.workingMembers() >= m.options.Minimum {
+		return false
+	}
+	answersCalls := func(f *follower) bool { return m.hearing.Silence(m.now, f.id) == 0 }
+	successor := slices.IndexFunc(m.primary.others, func(f *follower) bool {
 		_, inSync := m.shard.InSyncReplica(f.id)
-		if inSync && f.health.IsUnreachable() && m.hearing.Silence(m.now, f.id) == 0 {
-			unreachable++
-			hasSuccessor = hasSuccessor || f.heard.rank != unranked
+		return inSync && f.heard.rank != unranked && f.health.IsUnreachable() && answersCalls(f)
+	})
+	if successor < 0 {
+		return false
+	}
+	isAtFault := m.dispute().Prefers(m.primary.others[successor].id)
+	usable := 0
+	for _, f := range m.primary.others {
+		if answersCalls(f) && (f.health.IsUnreachable() || isAtFault) {
+			usable++
 		}
 	}
-	return m.ownsEpoch() && hasSuccessor && unreachable >= m.options.Minimum && m.workingMembers() < m.options.Minimum
+	return usable >= m.options.Minimum
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.

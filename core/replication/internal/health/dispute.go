@@ -33,6 +33,8 @@ type Dispute struct {
 	Self    wire.NodeID
 	Config  *topology.State
 	Shard   topology.Shard
+	// Others are the nodes that get the calls besides the voters and the in-sync members.
+	Others []wire.NodeID
 	// Call sends a call. It is nil if the cluster holds no hearings.
 	Call func(to wire.NodeID, stamp uint64)
 }
@@ -44,7 +46,7 @@ func (d Dispute) Hold(needed bool) {
 		d.Hearing.Close()
 	} else if d.Call != nil {
 		isSelf := func(id wire.NodeID) bool { return id == d.Self }
-		nodes := slices.DeleteFunc(slices.Concat(d.Shard.InSync, d.Config.Voters()), isSelf)
+		nodes := slices.DeleteFunc(slices.Concat(d.Shard.InSync, d.Config.Voters(), d.Others), isSelf)
 		d.Hearing.Call(d.Now, d.beat(), nodes, d.Call)
 	}
 }
