@@ -142,7 +142,8 @@ func openBackup(dir string, wanted slots.Set) (*manifest, error) {
 	}
 	encoded, err := os.ReadFile(filepath.Join(dir, manifestName))
 	if _, statErr := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && statErr == nil {
-		return nil, fmt.Errorf("%s is not a complete backup of a cluster: it lacks %s, which embernode backup-cluster writes last", dir, manifestName)
+		return nil, fmt.Errorf("%s is not a complete backup of a cluster: it lacks %s, which embernode backup-cluster writes last. "+
+			"If you have made the backups with --keep, name one of the dated subdirectories", dir, manifestName)
 	} else if err != nil {
 		return nil, cmp.Or(statErr, err)
 	}
