@@ -217,17 +217,24 @@ func TestPrimaryStopsStandingAsideForANeedlessRemoval(t *testing.T) {
 // Of a shard of three, the primary has removed node 3, which is no voter, and does not reach node 2.
 func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 	const late = time.Second
+	silent := func(*Machine, *follower) {}
+	syncing := func(_ *Machine, f *follower) { f.phase = followerSyncing }
+	diskFull := func(_ *Machine, f *follower) { f.heard = heardStanding{standing: standing{fitness: Stalled}} }
 	for name, test := range map[string]struct {
-		// These say what the removed replica answers.
-		beacons, calls bool
+		// beforeBeat plays the removed replica, and boot is the one of it that answers calls, or 0.
+		beforeBeat func(*Machine, *follower)
+		boot       uint64
 		// delay is that of the primary, as the voter finds it.
 		delay       time.Duration
 		standsAside bool
 	}{
-		"it answers only calls": {false, true, 0, true},
-		"it is down":            {false, false, late, false},
-		"it catches up":         {true, true, 0, false},
-		"it catches up from a primary that is blamed": {true, true, late, true},
+		"it answers only calls":               {silent, 1, 0, true},
+		"it is down":                          {silent, 0, late, false},
+		"it loads its data":                   {silent, 2, late, false},
+		"it needs a full sync":                {syncing, 1, late, false},
+		"its disk is full":                    {diskFull, 1, late, false},
+		"it catches up":                       {answer, 1, 0, false},
+		"it catches up from a blamed primary": {answer, 1, late, true},
 	} {
 		m, replicas := primaryWithReplicas(t, 2)
 		needed, removed := replicas[0], replicas[1]
@@ -235,18 +242,14 @@ func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 		m.options.Minimum = 2
 		m.shard.Members = m.shard.InSync
 		m.shard.InSync, m.shard.Starts = m.shard.InSync[:2], m.shard.Starts[:2]
-		var called []wire.NodeID
-		m.start.Call = func(to wire.NodeID, _ uint64) { called = append(called, to) }
+		callsRemoved := false
+		m.start.Call = func(to wire.NodeID, _ uint64) { callsRemoved = callsRemoved || to == removed.id }
 		for range 3 * beats {
-			if test.beacons {
-				answer(m, removed)
-			}
-			called = nil
+			test.beforeBeat(m, removed)
 			beatWithReport(m)
-			for _, id := range called {
-				if id == needed.id || test.calls {
-					m.hearing.Answered(m.now, id, 1, m.now, []hearing.Delay{{Member: m.start.Self, Worst: test.delay}, {Member: needed.id}})
-				}
+			m.hearing.Answered(m.now, needed.id, 1, m.now, []hearing.Delay{{Member: m.start.Self, Worst: test.delay}, {Member: needed.id}})
+			if callsRemoved && test.boot > 0 {
+				m.hearing.Answered(m.now, removed.id, test.boot, m.now, nil)
 			}
 		}
 		if got := m.primary.health.StandsAside(); got != test.standsAside {

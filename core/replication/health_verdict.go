@@ -37,32 +37,41 @@ func (m *Machine) workingMembers() int {
 
 // missesNeededReplicas reports whether too few members work to commit anything, and a replica that this
 // primary cannot reach would have enough of them. The primary can never remove that replica, so it waits for
-// no verdict on it.
-//
-// The successor can use any member, in sync or not, that this primary cannot reach either. If the voters find
-// this primary at fault, it can also use one that answers beacons, and may still never finish catching up. A
-// member that answers no call of the hearing does not count: it is probably down or cut off, and a primary
-// that stands aside would resume later when it returns.
+// no verdict on it. The successor gains the members that this primary cannot reach either. If the voters find
+// this primary at fault, it also gains those that answer beacons, and may still never finish catching up.
 func (m *Machine) missesNeededReplicas() bool {
 	if !m.ownsEpoch() || m.workingMembers() >= m.options.Minimum {
 		return false
 	}
-	answersCalls := func(f *follower) bool { return m.hearing.Silence(m.now, f.id) == 0 }
 	successor := slices.IndexFunc(m.primary.others, func(f *follower) bool {
 		_, inSync := m.shard.InSyncReplica(f.id)
-		return inSync && f.heard.rank != unranked && f.health.IsUnreachable() && answersCalls(f)
+		return inSync && f.heard.rank != unranked && f.health.IsUnreachable() && m.wouldServeSuccessor(f)
 	})
 	if successor < 0 {
 		return false
 	}
 	isAtFault := m.dispute().Prefers(m.primary.others[successor].id)
-	usable := 0
+	gained := 0
 	for _, f := range m.primary.others {
-		if answersCalls(f) && (f.health.IsUnreachable() || isAtFault) {
-			usable++
+		if m.wouldServeSuccessor(f) && (f.health.IsUnreachable() || isAtFault) {
+			gained++
 		}
 	}
-	return usable >= m.options.Minimum
+	return gained >= m.options.Minimum
+}
+
+// wouldServeSuccessor reports whether a member would soon acknowledge the writes of another primary. One that
+// answers no call of the hearing is probably down or cut off. One that is out of sync must also be nearly
+// current, in the boot that answers, because a node answers calls while it loads its data.
+//
+// A wrong guess is costly. This primary may have entries that its successor lacks, and then needs a full sync
+// before the shard has enough members again, although its own fault may have ended long before.
+func (m *Machine) wouldServeSuccessor(f *follower) bool {
+	if _, inSync := m.shard.InSyncReplica(f.id); inSync {
+		return m.hearing.Silence(m.now, f.id) == 0
+	}
+	isCurrent := f.phase == followerStreaming && !m.lags(f) && !f.heard.leaves()
+	return isCurrent && m.hearing.Boot(f.id) == f.boot
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.

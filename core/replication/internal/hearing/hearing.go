@@ -110,6 +110,14 @@ func (h *Hearing) Answers(now time.Duration, id wire.NodeID, limit time.Duration
 	return c != nil && c.boot > 0 && c.wait(now) <= limit
 }
 
+// Boot returns the latest boot of a node that has answered, or 0.
+func (h *Hearing) Boot(id wire.NodeID) uint64 {
+	if c := h.find(id); c != nil {
+		return c.boot
+	}
+	return 0
+}
+
 // IsSteady reports whether a node has promptly answered every call of the last two beats. A lossy card
 // rarely passes that many.
 func (h *Hearing) IsSteady(now time.Duration, id wire.NodeID) bool {
