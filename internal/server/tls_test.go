@@ -158,9 +158,9 @@ func TestHandshakesCountTowardMaxclients(t *testing.T) {
 		if got := servertest.Dial(t, address).Text(); got != "ERR max number of clients reached" {
 			t.Errorf("the client beyond maxclients got %q", got)
 		}
-		// Two handshakes fit, and 32 more may run so that their clients can read the error.
-		if stats := plain.Call("INFO", "stats"); !strings.Contains(stats, "rejected_connections:17\r") {
-			t.Errorf("want 16 TLS clients and a plain one rejected:\n%s", stats)
+		// Two handshakes fit, and 16 more may run so that their clients can read the error.
+		if stats := plain.Call("INFO", "stats"); !strings.Contains(stats, "rejected_connections:33\r") {
+			t.Errorf("want 32 TLS clients and a plain one rejected:\n%s", stats)
 		}
 		for _, c := range silent {
 			c.Close()

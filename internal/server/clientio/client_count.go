@@ -19,7 +19,7 @@ type clientCount struct {
 
 // excessHandshakes is how many TLS handshakes may run beyond maxclients, because a client can read
 // why it is refused only after its handshake. They fit into the files that a node reserves.
-const excessHandshakes = 32
+const excessHandshakes = 16
 
 // setLimits applies the limits of the options.
 func (c *clientCount) setLimits(options *Options) {

@@ -6,7 +6,8 @@ import "fmt"
 // take the descriptors of the others or of the logs: reservedFiles, MaxInboundStreams and MaxOpenClients.
 
 // reservedFiles is the number of file descriptors kept for logs, listeners, the HTTP port, clients
-// that are being refused, and the connections that the node opens.
+// that are being refused, and the connections that the node opens. A flood can take 48 of them: 32 on
+// the HTTP port, and 16 for TLS handshakes. A node with two peers needs about 30 for itself.
 const reservedFiles = 128
 
 // MaxInboundStreams returns how many connections the open file limit allows on the cluster port.

@@ -27,7 +27,7 @@ const (
 	// httpTimeout limits the reading of a request and the writing of its response.
 	httpTimeout = 2 * loopTimeout
 	// maxHTTPConnections keeps the port from using up the file descriptors of clients and logs.
-	maxHTTPConnections = 64
+	maxHTTPConnections = 32
 )
 
 // serveHTTP serves the probes and the metrics until the returned server is closed. If address is

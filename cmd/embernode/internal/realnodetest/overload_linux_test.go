@@ -246,8 +246,12 @@ func (e ending) apply(conn net.Conn) error {
 	return nil
 }
 
-// openFileLimit is that of the nodes. A flood has that many connections to each port.
-const openFileLimit = 400
+const (
+	// openFileLimit is that of the nodes. A flood has that many connections to each port.
+	openFileLimit = 400
+	// spareFiles must stay free, because a node also needs some for a moment, as when it dials a peer.
+	spareFiles = 32
+)
 
 // flood checks that the nodes can still write and open files during a flood.
 func (c overloadCase) flood(t *testing.T, other *bystander, nodes ...*overloadedNode) error {
@@ -288,6 +292,13 @@ func (c overloadCase) flood(t *testing.T, other *bystander, nodes ...*overloaded
 		_, certificate, _ := strings.Cut(operator.Call("CONFIG", "GET", "tls-cert-file"), " ")
 		if reply := operator.Call("CONFIG", "SET", "tls-cert-file", certificate); reply != "OK" {
 			return fmt.Errorf("the node cannot open a file: %s", reply)
+		}
+		open, err := os.ReadDir("/proc/" + operator.InfoField("server", "process_id") + "/fd")
+		if err != nil {
+			return err
+		}
+		if free := openFileLimit - len(open); free < spareFiles {
+			return fmt.Errorf("the node can open only %d more files", free)
 		}
 	}
 	return nil
