@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -214,17 +215,21 @@ func TestPrimaryStopsStandingAsideForANeedlessRemoval(t *testing.T) {
 	}
 }
 
-// Of a shard of three, the primary has removed node 3, which is no voter, and does not reach node 2.
+// Of a shard of three, the primary has removed node 3, and does not reach node 2.
 func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 	const late = time.Second
 	silent := func(*Machine, *follower) {}
 	syncing := func(_ *Machine, f *follower) { f.phase = followerSyncing }
+	catchingUp := func(m *Machine, f *follower) {
+		f.matched = false // otherwise it could join at once
+		answer(m, f)
+	}
 	diskFull := func(_ *Machine, f *follower) { f.heard = heardStanding{standing: standing{fitness: Stalled}} }
 	for name, test := range map[string]struct {
 		// beforeBeat plays the removed replica, and boot is the one of it that answers calls, or 0.
 		beforeBeat func(*Machine, *follower)
 		boot       uint64
-		// delay is that of the primary, as the voter finds it.
+		// delay is that of the primary, as the voters find it.
 		delay       time.Duration
 		standsAside bool
 	}{
@@ -233,12 +238,18 @@ func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 		"it loads its data":                   {silent, 2, late, false},
 		"it needs a full sync":                {syncing, 1, late, false},
 		"its disk is full":                    {diskFull, 1, late, false},
-		"it catches up":                       {answer, 1, 0, false},
-		"it catches up from a blamed primary": {answer, 1, late, true},
+		"it catches up":                       {catchingUp, 1, 0, false},
+		"it catches up from a blamed primary": {catchingUp, 1, late, true},
 	} {
 		m, replicas := primaryWithReplicas(t, 2)
 		needed, removed := replicas[0], replicas[1]
-		m.config, _ = m.config.Apply(topology.SetVoters{Voters: []wire.NodeID{m.start.Self, needed.id}})
+		if test.delay == 0 { // a verdict needs its vote, but otherwise it must get calls without being a voter
+			m.config, _ = m.config.Apply(topology.SetVoters{Epoch: 1, Voters: []wire.NodeID{m.start.Self, needed.id}})
+			if slices.Contains(m.config.Voters(), removed.id) {
+				t.Fatal("the removed replica is still a voter")
+			}
+		}
+		report := []hearing.Delay{{Member: m.start.Self, Worst: test.delay}, {Member: needed.id}}
 		m.options.Minimum = 2
 		m.shard.Members = m.shard.InSync
 		m.shard.InSync, m.shard.Starts = m.shard.InSync[:2], m.shard.Starts[:2]
@@ -247,9 +258,9 @@ func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 		for range 3 * beats {
 			test.beforeBeat(m, removed)
 			beatWithReport(m)
-			m.hearing.Answered(m.now, needed.id, 1, m.now, []hearing.Delay{{Member: m.start.Self, Worst: test.delay}, {Member: needed.id}})
+			m.hearing.Answered(m.now, needed.id, 1, m.now, report)
 			if callsRemoved && test.boot > 0 {
-				m.hearing.Answered(m.now, removed.id, test.boot, m.now, nil)
+				m.hearing.Answered(m.now, removed.id, test.boot, m.now, report)
 			}
 		}
 		if got := m.primary.health.StandsAside(); got != test.standsAside {
