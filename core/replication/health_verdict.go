@@ -35,10 +35,12 @@ func (m *Machine) workingMembers() int {
 	return working
 }
 
-// missesNeededReplicas reports whether too few members work to commit anything, and a replica that this
-// primary cannot reach would have enough of them. The primary can never remove that replica, so it waits for
-// no verdict on it. The successor gains the members that this primary cannot reach either. If the voters find
-// this primary at fault, it also gains those that answer beacons, and may still never finish catching up.
+// missesNeededReplicas reports whether this primary has too few working members to commit anything, while a
+// successor would have enough. The successor is an in-sync replica that this primary cannot reach. The primary
+// cannot remove that replica, so it does not wait for the voters' verdict on it.
+//
+// A member counts for the successor if this primary cannot reach it. If the voters find this primary at fault,
+// a reachable one counts too, because beacons may arrive while the entries that it needs to catch up do not.
 func (m *Machine) missesNeededReplicas() bool {
 	if !m.ownsEpoch() || m.workingMembers() >= m.options.Minimum {
 		return false
