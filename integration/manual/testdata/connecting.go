@@ -1,6 +1,10 @@
 package app
 
 import (
+	"context"
+	"crypto/tls"
+	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +25,31 @@ func TestStandaloneClientWaitsForARestart(t *testing.T) {
 	db := connectStandalone(c.Addrs()[0], "")
 	defer db.Close()
 	writeThroughRestart(t, c, db)
+}
+
+func TestTLSClientRetriesAHandshakeWithAFrozenNode(t *testing.T) {
+	// The kernel completes connections to this listener, but nothing answers on them.
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer frozen.Close()
+	var options redis.ClusterOptions
+	useTLS(&options, &tls.Config{})
+	var dials atomic.Int32
+	// A cluster client dials for the slots too, so count the attempts of a plain one.
+	db := redis.NewClient(&redis.Options{
+		Addr: frozen.Addr().String(), DialTimeout: 100 * time.Millisecond, DialerRetries: 1, MaxRetries: 2,
+		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			dials.Add(1)
+			return options.Dialer(ctx, network, addr)
+		},
+	})
+	defer db.Close()
+	err = db.Ping(t.Context()).Err()
+	if got := dials.Load(); got < 3 {
+		t.Errorf("the client gave up after %d of 3 attempts: %v", got, err)
+	}
 }
 
 // writeThroughRestart sends a write while the only node refuses connections, and then starts that node.
