@@ -218,9 +218,10 @@ func TestPrimaryStopsStandingAsideForANeedlessRemoval(t *testing.T) {
 // Of a shard of three, the primary has removed node 3, and does not reach node 2.
 func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 	const late = time.Second
+	const brief, long = 3 * beats, health.WindowBeats + 3*beats
 	silent := func(*Machine, *follower) {}
 	syncing := func(_ *Machine, f *follower) { f.phase = followerSyncing }
-	catchingUp := func(m *Machine, f *follower) {
+	answering := func(m *Machine, f *follower) {
 		f.matched = false // otherwise it could join at once
 		answer(m, f)
 	}
@@ -229,17 +230,20 @@ func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 		// beforeBeat plays the removed replica, and boot is the one of it that answers calls, or 0.
 		beforeBeat func(*Machine, *follower)
 		boot       uint64
-		// delay is that of the primary, as the voters find it.
+		// delay is that of the primary, as the voters find it, and lasts is for how many beats its fault does.
 		delay       time.Duration
+		lasts       int
 		standsAside bool
 	}{
-		"it answers only calls":               {silent, 1, 0, true},
-		"it is down":                          {silent, 0, late, false},
-		"it loads its data":                   {silent, 2, late, false},
-		"it needs a full sync":                {syncing, 1, late, false},
-		"its disk is full":                    {diskFull, 1, late, false},
-		"it catches up":                       {catchingUp, 1, 0, false},
-		"it catches up from a blamed primary": {catchingUp, 1, late, true},
+		"it answers only calls":                        {silent, 1, 0, brief, true},
+		"it is down":                                   {silent, 0, late, long, false},
+		"it loads its data":                            {silent, 2, late, long, false},
+		"it needs a full sync":                         {syncing, 1, late, brief, false},
+		"it has long needed a full sync":               {syncing, 1, 0, long, false},
+		"it has long needed one from a blamed primary": {syncing, 1, late, long, true},
+		"its disk is full":                             {diskFull, 1, late, long, false},
+		"it answers beacons":                           {answering, 1, 0, brief, false},
+		"it answers the beacons of a blamed primary":   {answering, 1, late, brief, true},
 	} {
 		m, replicas := primaryWithReplicas(t, 2)
 		needed, removed := replicas[0], replicas[1]
@@ -255,7 +259,7 @@ func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 		m.shard.InSync, m.shard.Starts = m.shard.InSync[:2], m.shard.Starts[:2]
 		callsRemoved := false
 		m.start.Call = func(to wire.NodeID, _ uint64) { callsRemoved = callsRemoved || to == removed.id }
-		for range 3 * beats {
+		for range test.lasts {
 			test.beforeBeat(m, removed)
 			beatWithReport(m)
 			m.hearing.Answered(m.now, needed.id, 1, m.now, report)

@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -41,6 +42,7 @@ func (m *Machine) workingMembers() int {
 //
 // A member counts for the successor if this primary cannot reach it. If the voters find this primary at fault,
 // a reachable one counts too, because beacons may arrive while the entries that it needs to catch up do not.
+// Once that fault has lasted a window, so does one that is far behind, which can catch up only from a successor.
 func (m *Machine) missesNeededReplicas() bool {
 	if !m.ownsEpoch() || m.workingMembers() >= m.options.Minimum {
 		return false
@@ -53,9 +55,11 @@ func (m *Machine) missesNeededReplicas() bool {
 		return false
 	}
 	isAtFault := m.dispute().Prefers(m.primary.others[successor].id)
+	faultLasts := isAtFault && m.primary.others[successor].health.Wait() >= health.WindowBeats
 	gained := 0
 	for _, f := range m.primary.others {
-		if m.wouldServeSuccessor(f) && (f.health.IsUnreachable() || isAtFault) {
+		servesSoon := m.wouldServeSuccessor(f) && (f.health.IsUnreachable() || isAtFault)
+		if servesSoon || (faultLasts && m.couldCatchUp(f)) {
 			gained++
 		}
 	}
@@ -72,8 +76,13 @@ func (m *Machine) wouldServeSuccessor(f *follower) bool {
 	if _, inSync := m.shard.InSyncReplica(f.id); inSync {
 		return m.hearing.Silence(m.now, f.id) == 0
 	}
-	isCurrent := f.phase == followerStreaming && !m.lags(f) && !f.heard.leaves()
-	return isCurrent && m.hearing.Boot(f.id) == f.boot
+	isCurrent := f.phase == followerStreaming && !m.lags(f)
+	return isCurrent && m.couldCatchUp(f)
+}
+
+// couldCatchUp reports whether a member answers calls in the boot that has followed this primary, and wants to be in sync.
+func (m *Machine) couldCatchUp(f *follower) bool {
+	return f.boot > 0 && m.hearing.Boot(f.id) == f.boot && !f.heard.leaves()
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
