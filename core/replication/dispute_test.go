@@ -266,6 +266,9 @@ func TestWhenAPrimaryStandsAsideBesideARemovedReplica(t *testing.T) {
 			if callsRemoved && test.boot > 0 {
 				m.hearing.Answered(m.now, removed.id, test.boot, m.now, report)
 			}
+			if m.primary.health.StandsAside() && !test.standsAside {
+				break // it may stop again before the last beat
+			}
 		}
 		if got := m.primary.health.StandsAside(); got != test.standsAside {
 			t.Errorf("%s, and the primary stands aside: %t", name, got)
