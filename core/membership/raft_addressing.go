@@ -104,7 +104,11 @@ func (n *Node) countMisdirected() {
 // receiveGossip handles a failure detector message. A probe whose target is invalid here was meant
 // for another node.
 func (n *Node) receiveGossip(envelope *wire.Envelope, reliable bool) error {
+	incarnation := n.gossip.Incarnation(n.self)
 	err := n.gossip.Receive(n.at.Now, envelope.Sender, envelope.Payload, reliable)
+	if hasRefuted := n.gossip.Incarnation(n.self) > incarnation; hasRefuted {
+		n.doubtAllStreams()
+	}
 	if refusal, ok := errors.AsType[*gossip.Error](err); ok && refusal.Kind == gossip.BadTarget {
 		return errMisdirected
 	}

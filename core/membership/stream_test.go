@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -326,5 +328,66 @@ func TestPullIsRepeatedBesideADoubtedStream(t *testing.T) {
 	m.doOnly(func() { m.doubtStreams(peer) })
 	if got := datagrams(); got != 1 {
 		t.Errorf("a pull on a doubted stream sends %d datagrams, want 1", got)
+	}
+}
+
+// A node that was cut off learns so from the suspicion that it refutes, although its view of the peer is unchanged.
+func TestRefutationDoubtsTheStreams(t *testing.T) {
+	m := newMember(t, testOptions())
+	m.doOnly(func() { m.Send(peer, wire.KindPublish, nil) })
+	m.clock.Now += m.options.Consensus.ElectionTimeout
+
+	accuser := gossip.New(gossip.DefaultConfig(), peer, 1<<bootBits, random.New(2))
+	accuser.SetMembers(0, []wire.NodeID{self, peer})
+	deliver := func() {
+		sends, _ := accuser.Take()
+		for _, send := range sends {
+			e := wire.Envelope{Kind: wire.KindGossip, Cluster: m.state.Cluster, Sender: peer, Boot: 1, Payload: send.Payload}
+			m.doOnly(func() { m.Datagram(peerAddress, e.Append(nil)) })
+		}
+	}
+	dialsForRaft := func() int {
+		return count(m.doOnly(func() { m.sendRaftMessage(&consensus.Send{To: peer, Reliable: true}) }), step.OpenStream)
+	}
+	m.doOnly(func() { m.gossip.Advance(m.gossip.NextDeadline()) })
+	pings, _ := m.gossip.Take()
+	if err := accuser.Receive(0, self, pings[0].Payload, false); err != nil { // it learns the node's incarnation
+		t.Fatal(err)
+	}
+	for !accuser.Suspects() { // it gets no further message
+		deliver()
+		if dialsForRaft() != 0 {
+			t.Fatal("raft leaves its stream after gossip without a suspicion")
+		}
+		accuser.Advance(accuser.NextDeadline())
+	}
+	deliver()
+	if dialsForRaft() != 1 {
+		t.Error("raft stays on its stream after a refutation")
+	}
+}
+
+func TestOnlyDoubtedStreamsAreAbandoned(t *testing.T) {
+	m := newMember(t, testOptions())
+	abandonAndSend := func() step.StreamID {
+		m.doOnly(func() {
+			m.AbandonDoubted(peer)
+			m.Send(peer, wire.KindReplication, nil)
+		})
+		return m.StreamTo(peer)
+	}
+	old := abandonAndSend()
+	m.clock.Now += m.options.Consensus.ElectionTimeout
+	if got := abandonAndSend(); got != old {
+		t.Errorf("messages move from the trusted stream %d to %d", old, got)
+	}
+	m.doOnly(func() { m.doubtStreams(peer) })
+	fresh := abandonAndSend()
+	if fresh == old {
+		t.Errorf("messages stay on the doubted stream %d", old)
+	}
+	m.doOnly(func() { m.StreamData(old, envelope(peer)) }) // its other direction may work
+	if got := m.StreamTo(peer); got != fresh || m.streams.get(old) == nil {
+		t.Errorf("after a frame on stream %d, messages take stream %d, want %d with both open", old, got, fresh)
 	}
 }

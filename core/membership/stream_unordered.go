@@ -9,15 +9,39 @@ import (
 // Datagrams pass as soon as a partition ends, but a stream that it has cut waits for its next retransmission,
 // which can take as long again. A voter could store no entry until then, so the failure of another one would
 // hold up every change. Raft therefore avoids such a stream. Other messages stay on it, because a PUBLISH that
-// has been overtaken is lost.
+// has been overtaken is lost, until a new primary needs the peer; see AbandonDoubted.
 
 // doubtStreams is called when a peer may have returned: it is no longer suspected, or has opened a new stream.
-// It marks the older streams to that peer for good, because each direction of a stream recovers by itself, so
-// a frame that arrives says nothing about those that this node has sent.
 func (n *Node) doubtStreams(peer wire.NodeID) {
 	for _, s := range n.streams.open {
-		if s.peer == peer && n.at.Now >= s.created+n.options.Consensus.ElectionTimeout {
-			s.doubted = true
+		if s.peer == peer {
+			n.doubt(s)
+		}
+	}
+}
+
+// doubtAllStreams is called when this node may have returned: it has refuted a suspicion. Its own view of the
+// peers does not show that, because it may never have suspected one, or may go on doing so for seconds.
+func (n *Node) doubtAllStreams() {
+	for _, s := range n.streams.open {
+		n.doubt(s)
+	}
+}
+
+// doubt marks a stream unless it is new. The mark is for good, because each direction of a stream recovers by
+// itself, so a frame that arrives says nothing about those that this node has sent.
+func (n *Node) doubt(s *busStream) {
+	if n.at.Now >= s.created+n.options.Consensus.ElectionTimeout {
+		s.doubted = true
+	}
+}
+
+// AbandonDoubted makes the next message to a member avoid the streams that a partition may have cut. It opens a
+// new stream if no other is left. The message can overtake earlier ones, so call it only before an exchange begins.
+func (n *Node) AbandonDoubted(to wire.NodeID) {
+	for _, s := range n.streams.open {
+		if s.peer == to && s.doubted && !s.apart {
+			s.stale = true
 		}
 	}
 }
