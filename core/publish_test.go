@@ -119,6 +119,25 @@ func TestMessageOnASupersededStreamIsDropped(t *testing.T) {
 	}
 }
 
+// A message on a new stream would overtake those that are still under way on the old one.
+func TestPlannedFailoverKeepsADoubtedStream(t *testing.T) {
+	g := subscribedReplica(t, "SUBSCRIBE news")
+	g.pass(2)
+	primary, replica := g.nodes[0], g.nodes[1]
+	primary.do(0, "PUBLISH news hello")
+	// The replica doubts its streams once the primary has opened another.
+	const other = InboundStream | 1000
+	replica.step(&StreamOpened{Stream: other, Peer: peerAddress})
+	replica.step(&StreamData{Stream: other, Bytes: primary.streams[0].Bytes})
+	replica.step(&StreamClosed{Stream: other})
+	before := replica.node.cluster.StreamTo(primary.node.ID())
+	g.expect(1, "CLUSTER FAILOVER", "+OK\r\n")
+	g.waitFor("the failover", func() bool { return g.isPrimary(1) })
+	if after := replica.node.cluster.StreamTo(primary.node.ID()); after != before {
+		t.Errorf("messages move from stream %d to %d", before, after)
+	}
+}
+
 // subscribedGroup returns two nodes. Client 1 of node 1 has subscribed to "news".
 func subscribedGroup(t *testing.T) *testGroup {
 	g := newTestGroup(t, 2)

@@ -146,6 +146,9 @@ func (n *Node) drainGossip() {
 	for i := range sends {
 		send := &sends[i]
 		if send.Reliable {
+			if gossip.IsPing(send.Payload) { // the datagram has had no answer
+				n.doubtStreams(send.To)
+			}
 			n.Send(send.To, wire.KindGossip, send.Payload)
 		} else {
 			n.sendDatagram(send.To, wire.KindGossip, send.Payload)

@@ -9,9 +9,10 @@ import (
 // Datagrams pass as soon as a partition ends, but a stream that it has cut waits for its next retransmission,
 // which can take as long again. A voter could store no entry until then, so the failure of another one would
 // hold up every change. Raft therefore avoids such a stream. Other messages stay on it, because a PUBLISH that
-// has been overtaken is lost, until a new primary needs the peer; see AbandonDoubted.
+// has been overtaken is lost, until a primary fails; see AbandonDoubted.
 
 // doubtStreams is called when a peer may have returned: it is no longer suspected, or has opened a new stream.
+// It is also called when the peer misses a ping, because a partition between only two nodes causes no suspicion.
 func (n *Node) doubtStreams(peer wire.NodeID) {
 	for _, s := range n.streams.open {
 		if s.peer == peer {

@@ -38,8 +38,10 @@ type Host struct {
 	// machine is nil until Attach.
 	machine *replication.Machine
 	peers   []peer
-	busy    busyCache
-	witness hearing.Witness
+	// followed is the primary to which this node has last sent. It is zero once the node has sent as a primary.
+	followed wire.NodeID
+	busy     busyCache
+	witness  hearing.Witness
 	// frame is reused for the payload of each message.
 	frame []byte
 	// wallAhead is the wall clock minus the monotonic clock at the last WatchClock.

@@ -7,16 +7,13 @@ import (
 )
 
 // A stream that the network has cut takes long to recover, and neither end notices. A primary that
-// gets no answer for a lease therefore opens another, and both ends then close the old ones. A new
-// primary would add that lease to its shard's outage, so it does not begin on a doubted stream.
+// gets no answer for a lease therefore opens another, and both ends then close the old ones.
 
 // peer is what a Host knows about another member of its shard.
 type peer struct {
 	id wire.NodeID
 	// heardAt is when the member was last heard or dialed again.
 	heardAt time.Duration
-	// sentAt is when this node last sent to the member.
-	sentAt time.Duration
 }
 
 // peer returns the record of a member, valid until the next call.
@@ -33,20 +30,35 @@ func (h *Host) peer(id wire.NodeID) *peer {
 // Send sends a message of the replication machine, as its owner has framed it.
 func (h *Host) Send(to wire.NodeID, frame []byte, isPrimary bool) {
 	cluster, now := h.node.Cluster, h.node.At.Now
-	p := h.peer(to)
-	wasIdle := now >= p.sentAt+h.node.Timing.Lease
-	p.sentAt = now
 	if !isPrimary {
+		h.followed = to
 		cluster.SendBack(to, wire.KindReplication, frame)
 		return
 	}
-	if now >= p.heardAt+h.node.Timing.Lease {
+	if !h.followed.IsZero() {
+		h.onPromoted()
+	}
+	if p := h.peer(to); now >= p.heardAt+h.node.Timing.Lease {
 		p.heardAt = now
 		cluster.Redial(to)
-	} else if wasIdle {
-		cluster.AbandonDoubted(to)
 	}
 	cluster.Send(to, wire.KindReplication, frame)
+}
+
+// onPromoted runs before a new primary's first message. Waiting a lease for a cut stream would add to the outage,
+// so after a failure the primary leaves the doubted ones at once. After a planned failover it keeps them, because a
+// PUBLISH that is still under way would be overtaken and lost.
+func (h *Host) onPromoted() {
+	wasSilent := h.node.At.Now >= h.peer(h.followed).heardAt+h.node.Timing.Lease
+	h.followed = wire.NodeID{}
+	if !wasSilent {
+		return
+	}
+	cluster := h.node.Cluster
+	shard, _ := cluster.State().ShardOf(cluster.ID())
+	for _, member := range shard.Members {
+		cluster.AbandonDoubted(member)
+	}
 }
 
 // OnReceived is called for each such frame of another member.
