@@ -208,14 +208,33 @@ func (d *disturbedShard) disturb(command int) {
 		id := d.nodes[replica].node.ID()
 		d.runUntil("the replica is out of sync", func() bool { return !slices.Contains(d.ownShard(primary).InSync, id) })
 	case 2:
-		old := d.nodes[either]
-		d.restart(either).loadFrom(old.data, old.dataReleased)
-		d.nodes[either].dataReleased = old.dataReleased
-		d.runUntil("the node is back", func() bool { return d.nodes[either].node.Replication() != nil && d.serves() })
+		d.reload(either)
+		d.runUntil("the node is back", func() bool {
+			d.restartIfAsked()
+			return d.nodes[either].node.Replication() != nil && d.serves()
+		})
 	case 3:
 		d.request(replica, request("CLUSTER", "FAILOVER"))
 	default:
 		d.migrateOrEvict(primary)
+	}
+}
+
+// reload restarts a node with its data log.
+func (d *disturbedShard) reload(node int) {
+	old := d.nodes[node]
+	d.restart(node).loadFrom(old.data, old.dataReleased)
+	d.nodes[node].dataReleased = old.dataReleased
+}
+
+// restartIfAsked does what a driver does for Options.Restart. A replica asks for that if its primary
+// restarts during a full sync, and the primary waits for it.
+func (d *disturbedShard) restartIfAsked() {
+	for node, h := range d.nodes {
+		if h.restartAsked {
+			h.step(&Shutdown{})
+			d.reload(node)
+		}
 	}
 }
 
