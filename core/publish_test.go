@@ -119,8 +119,9 @@ func TestMessageOnASupersededStreamIsDropped(t *testing.T) {
 	}
 }
 
-// A message on a new stream would overtake those that are still under way on the old one.
-func TestPlannedFailoverKeepsADoubtedStream(t *testing.T) {
+// replicaWithDoubtedStream returns a shard, and the stream to the primary that its replica uses and doubts.
+func replicaWithDoubtedStream(t *testing.T) (*testGroup, StreamID) {
+	t.Helper()
 	g := subscribedReplica(t, "SUBSCRIBE news")
 	g.pass(2)
 	primary, replica := g.nodes[0], g.nodes[1]
@@ -130,11 +131,26 @@ func TestPlannedFailoverKeepsADoubtedStream(t *testing.T) {
 	replica.step(&StreamOpened{Stream: other, Peer: peerAddress})
 	replica.step(&StreamData{Stream: other, Bytes: primary.streams[0].Bytes})
 	replica.step(&StreamClosed{Stream: other})
-	before := replica.node.cluster.StreamTo(primary.node.ID())
+	return g, replica.node.cluster.StreamTo(primary.node.ID())
+}
+
+// A message on a new stream would overtake those that are still under way on the old one.
+func TestPlannedFailoverKeepsADoubtedStream(t *testing.T) {
+	g, before := replicaWithDoubtedStream(t)
 	g.expect(1, "CLUSTER FAILOVER", "+OK\r\n")
 	g.waitFor("the failover", func() bool { return g.isPrimary(1) })
-	if after := replica.node.cluster.StreamTo(primary.node.ID()); after != before {
+	if after := g.nodes[1].node.cluster.StreamTo(g.nodes[0].node.ID()); after != before {
 		t.Errorf("messages move from stream %d to %d", before, after)
+	}
+}
+
+// The member may still publish on the stream that a new primary leaves.
+func TestTakeoverGoesOnReadingADoubtedStream(t *testing.T) {
+	g, before := replicaWithDoubtedStream(t)
+	g.mute[0] = true
+	g.waitFor("the failover", func() bool { return g.isPrimary(1) })
+	if _, open := g.links[streamEnd{1, before}]; !open {
+		t.Errorf("stream %d is closed", before)
 	}
 }
 

@@ -27,6 +27,9 @@ func (h *Host) peer(id wire.NodeID) *peer {
 	return &h.peers[len(h.peers)-1]
 }
 
+// isSilent reports whether a member has been neither heard nor dialed again for a lease.
+func (h *Host) isSilent(p *peer) bool { return h.node.At.Now >= p.heardAt+h.node.Timing.Lease }
+
 // Send sends a message of the replication machine, as its owner has framed it.
 func (h *Host) Send(to wire.NodeID, frame []byte, isPrimary bool) {
 	cluster, now := h.node.Cluster, h.node.At.Now
@@ -38,7 +41,7 @@ func (h *Host) Send(to wire.NodeID, frame []byte, isPrimary bool) {
 	if !h.followed.IsZero() {
 		h.onPromoted()
 	}
-	if p := h.peer(to); now >= p.heardAt+h.node.Timing.Lease {
+	if p := h.peer(to); h.isSilent(p) {
 		p.heardAt = now
 		cluster.Redial(to)
 	}
@@ -49,7 +52,7 @@ func (h *Host) Send(to wire.NodeID, frame []byte, isPrimary bool) {
 // so after a failure the primary leaves the doubted ones at once. After a planned failover it keeps them, because a
 // PUBLISH that is still under way would be overtaken and lost.
 func (h *Host) onPromoted() {
-	wasSilent := h.node.At.Now >= h.peer(h.followed).heardAt+h.node.Timing.Lease
+	wasSilent := h.isSilent(h.peer(h.followed))
 	h.followed = wire.NodeID{}
 	if !wasSilent {
 		return
@@ -57,15 +60,18 @@ func (h *Host) onPromoted() {
 	cluster := h.node.Cluster
 	shard, _ := cluster.State().ShardOf(cluster.ID())
 	for _, member := range shard.Members {
-		cluster.AbandonDoubted(member)
+		// Send redials a silent member, which would close an abandoned stream while it may still deliver.
+		if !h.isSilent(h.peer(member)) {
+			cluster.AbandonDoubted(member)
+		}
 	}
 }
 
 // OnReceived is called for each such frame of another member.
 func (h *Host) OnReceived(from wire.NodeID) {
-	p, now := h.peer(from), h.node.At.Now
-	if now >= p.heardAt+h.node.Timing.Lease {
+	p := h.peer(from)
+	if h.isSilent(p) {
 		h.node.Cluster.CloseOtherStreams(from)
 	}
-	p.heardAt = now
+	p.heardAt = h.node.At.Now
 }
