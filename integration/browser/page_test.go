@@ -296,8 +296,11 @@ func testSearchAndFilter(t *testing.T, page *Page) {
 	}
 	got := Evaluate[result](page, `(() => {
 		const hits = Array.from(page.hits.data.subarray(0, page.hits.length));
-		const wrong = hits.filter((r) => !/client-3/.test(page.run.who(r) + page.run.what(r)) ||
-			!(/mget/i.test(page.run.what(r)) || page.filter.operationOf.has(r)));
+		const {run, filter} = page, {host, request, reply} = run.operations;
+		const hasWords = (text) => /client-3/.test(text) && /mget/i.test(text);
+		// A reply can have a client's name too, in a value that this client has written.
+		const textOf = (i) => i === undefined ? "" : [run.hosts[host[i]], run.texts[request[i]], run.texts[reply[i]]].join(" ");
+		const wrong = hits.filter((r) => !hasWords(run.who(r) + " " + run.what(r)) && !hasWords(textOf(filter.operationOf.get(r))));
 		return {Hits: hits.length, Wrong: wrong.length, Marks: document.querySelectorAll("#log mark").length,
 			Shown: byID("hits").textContent};
 	})()`)
