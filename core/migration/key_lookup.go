@@ -38,7 +38,7 @@ type keyLookups struct {
 	withheld []*withheldEvents
 }
 
-// origin is one boot of the source of an open slot.
+// origin is one boot of the primary at the other end of an open slot.
 type origin struct {
 	openSlot topology.OpenSlot
 	node     wire.NodeID
