@@ -17,6 +17,8 @@ import (
 //	ADDSLOTS ──► does any node hold keys? ──no──► propose
 //	                       └──yes──► refuse, naming the slot and the node
 //
+// SETSLOT NODE asks too, for a slot whose owner lacks its keys after `recover`.
+//
 // All are asked, not only the slot's home, because any node may have orphans or keys from a dump.
 // The proposal names the configuration version of the question, and is refused if the slot has had
 // an owner since. A failed member cannot be asked, and its keys become stale. A node that sees most

@@ -60,12 +60,14 @@ type comparison struct {
 func (c *Copies) Unusable() *slots.Set { return &c.unusable }
 
 // Missing returns the slots that the configuration gives this primary, although it lacks their
-// keys.
+// keys. It leaves out an import that an orphan blocks, because the owner still has those keys.
 func (c *Copies) Missing() slots.Set {
-	if !c.compared.acts {
+	if !c.compared.acts || c.unusable.Empty() {
 		return slots.Set{}
 	}
-	return c.unusable
+	own, _ := c.compared.state.ShardOf(c.cluster.ID())
+	orphansOfOthers := c.orphans.Subtract(c.compared.state.SlotsOf(own.ID))
+	return c.unusable.Subtract(orphansOfOthers)
 }
 
 // Orphans returns the slots whose keys are hidden and kept until an operator adopts or drops them.
