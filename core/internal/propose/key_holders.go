@@ -1,6 +1,7 @@
 package propose
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/membership"
@@ -123,7 +124,9 @@ func (p *Proposer) holdsNone(wanted slots.Set) error {
 	}
 	keyed := p.space.Occupied().Intersect(wanted)
 	if slot, found := keyed.Next(0); found {
-		return errHeldElsewhere(slot, p.cluster.ID())
+		// A replica names its primary, because only that can take the slot or delete the keys.
+		own, _ := p.cluster.State().ShardOf(p.cluster.ID())
+		return errHeldElsewhere(slot, cmp.Or(own.Primary, p.cluster.ID()))
 	}
 	return nil
 }
