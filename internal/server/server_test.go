@@ -208,10 +208,20 @@ func TestLogFailure(t *testing.T) {
 		c := servertest.Dial(t, address)
 		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16000")
 		c.Expect("OK", "SET", "key", "value")
+		// The log fails only once a change waits for it. An earlier record, which the node writes
+		// in the background, could otherwise meet the failure first.
+		disk.Syncs.Lock()
+		waiting := servertest.Dial(t, address)
+		waiting.Command("CLUSTER", "ADDSLOTS", "16383")
+		servertest.Await(t, "the change waits", func() bool {
+			return strings.Contains(c.Call("CLIENT", "LIST"), " cmd=cluster|addslots ")
+		})
 		disk.Fail(wal.NodeLogName, syscall.EIO)
+		disk.Syncs.Unlock()
 		refusal := "MISCONF Errors writing to the AOF file: Input/output error"
-		// already waiting when the log fails
-		servertest.Dial(t, address).Expect(refusal+". The change may still be made", "CLUSTER", "ADDSLOTS", "16383")
+		if got, want := waiting.Text(), refusal+". The change may still be made"; got != want {
+			t.Errorf("the waiting change got %q, want %q", got, want)
+		}
 		c.Expect(refusal, "CLUSTER", "ADDSLOTS", "16383")
 		c.Expect("1", "EXISTS", "key")
 		c.Expect("OK", "SET", "key", "again")

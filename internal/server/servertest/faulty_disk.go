@@ -106,12 +106,12 @@ func (f *faultyFile) Truncate(size int64) error {
 }
 
 func (f *faultyFile) Sync() error {
-	if err := f.disk.lookUp(f.disk.syncFailures, f.name); err != nil {
-		return err
-	}
 	<-time.After(time.Duration(f.disk.Slow.Load()))
 	f.disk.Syncs.RLock()
 	defer f.disk.Syncs.RUnlock()
+	if err := f.disk.lookUp(f.disk.syncFailures, f.name); err != nil {
+		return err
+	}
 	return f.File.Sync()
 }
 
