@@ -60,7 +60,7 @@ type comparison struct {
 func (c *Copies) Unusable() *slots.Set { return &c.unusable }
 
 // Missing returns the slots that the configuration gives this primary, although it lacks their
-// keys. It leaves out an import that an orphan blocks, because the owner still has those keys.
+// keys. It leaves out an import that an orphan blocks, which Orphans reports instead.
 func (c *Copies) Missing() slots.Set {
 	if !c.compared.acts || c.unusable.Empty() {
 		return slots.Set{}
