@@ -195,6 +195,76 @@ func TestSpareReplacesLostReplica(t *testing.T) {
 	}
 }
 
+// Two shards lose a member that does not vote, and one node is added. If that node succeeds neither, it
+// becomes ready when self-repair can do no more, so that the operator goes on and adds the next.
+func TestNewNodeIsReadyOnceSelfRepairEnds(t *testing.T) {
+	t.Parallel()
+	policy := Policy{Shards: 4, Members: 2, Voters: 3}
+	g := newPlacedGroup(t, 8, policy)
+	lost := g.nonVotersOfShards(2)
+	g.mute[lost[0]] = true
+	options := placedOptions(lost[1], 8, policy)
+	g.nodes[lost[1]].address, options.Announce.Host, options.Announce.Hostname = busOf(20), hostOf(20), "other"
+	g.wipe(lost[1], options)
+	g.awaitReady(lost[1])
+	if info := g.do(lost[1], "INFO cluster"); !strings.Contains(info, "cluster_placement_state:degraded") {
+		t.Errorf("the node is ready before the end of self-repair, or no shard lacks a copy: %s", info)
+	}
+	// The node stays ready when another fails.
+	voter := (g.leader() + 1) % 8
+	for slices.Contains(lost, voter) || slices.Contains(g.ownShard(lost[1]).Members, g.nodes[voter].node.ID()) {
+		voter = (voter + 1) % 8
+	}
+	g.mute[voter] = true
+	node := g.nodes[lost[1]].node
+	g.eventually("suspected", func() bool { return node.Health(g.nodes[voter].node.ID()) != topology.Alive })
+	if reason := node.WhyNotReady(); reason != "" {
+		t.Errorf("after another failure: %s", reason)
+	}
+}
+
+// A successor that has joined another shard stops a rolling update until its predecessor's shard has two copies.
+func TestSuccessorInAnotherShardIsNotReady(t *testing.T) {
+	t.Parallel()
+	policy := Policy{Shards: 3, Members: 2, Voters: 3}
+	g := newPlacedGroup(t, 6, policy)
+	pair := g.nonVotersOfShards(2)
+	lost, home, other := pair[0], g.ownShard(pair[0]).ID, g.ownShard(pair[1])
+	g.awaitOK(0, "CLUSTER PLACEMENT SHARDS manual REPLICAS manual")
+	g.wipe(lost, placedOptions(lost, 6, policy))
+	g.advance(20 * time.Second)
+	for i := range g.nodes {
+		g.expect(i, "CONFIG SET cluster-allow-replica-migration no", replyOK)
+	}
+	g.awaitOK(lost, "CLUSTER REPLICATE "+other.Primary.String())
+	g.awaitOK(0, "CLUSTER PLACEMENT REPLICAS 2")
+	g.advance(20 * time.Second)
+	if reason := g.nodes[lost].node.WhyNotReady(); !strings.Contains(reason, "needs a second copy") {
+		t.Errorf("the node says %q", reason)
+	}
+	g.restartWith(lost, placedOptions(lost, 6, policy))
+	g.expect(lost, "CONFIG SET cluster-allow-replica-migration no", replyOK)
+	g.advance(time.Minute)
+	if reason := g.nodes[lost].node.WhyNotReady(); !strings.Contains(reason, "needs a second copy") {
+		t.Errorf("after a restart, the node says %q", reason)
+	}
+	shard, _ := g.nodes[lost].node.State().Shard(home)
+	g.awaitOK(lost, "CLUSTER REPLICATE "+shard.Primary.String())
+	g.awaitReady(lost)
+}
+
+// nonVotersOfShards returns a node that does not vote from each of count shards.
+func (g *testGroup) nonVotersOfShards(count int) (found []int) {
+	g.t.Helper()
+	for i, h := range slices.Backward(g.nodes) {
+		sameShard := func(other int) bool { return g.ownShard(other).ID == g.ownShard(i).ID }
+		if !slices.Contains(h.node.State().Voters(), h.node.ID()) && !slices.ContainsFunc(found, sameShard) {
+			found = append(found, i)
+		}
+	}
+	return found[:count]
+}
+
 // The only member of a shard is not forgotten when a node with an empty disk takes its name.
 func TestOnlyCopyIsNotForgotten(t *testing.T) {
 	t.Parallel()

@@ -317,6 +317,26 @@ func TestPlannerKeepsASuccessorForItsShard(t *testing.T) {
 	}
 }
 
+// Both shards lack a third member. The successor of a primary waits for the failover, because its
+// shard would otherwise keep one copy beside another that has three.
+func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
+	t.Parallel()
+	var nodes []topology.Node
+	for _, host := range []int{1, 2, 3, 4, 3} {
+		nodes = append(nodes, topology.Node{Host: fmt.Sprint("10.0.0.", host)})
+	}
+	m := newPlanModel(t, topology.Policy{Shards: 2, Members: 2}, nodes)
+	m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
+	m.apply(topology.AddMember{Shard: topology.ShardID{3}, Epoch: 3, Node: topology.NodeID{4}, NodeEpoch: 4})
+	m.converge(false)
+	m.setPolicy(topology.Policy{Shards: 2, Members: 3})
+	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Suspected}
+	m.converge(true)
+	if shard, _ := m.state.ShardOf(topology.NodeID{5}); shard.ID != (topology.ShardID{3}) {
+		t.Errorf("the successor is in shard %v\n%v", shard.ID, m.state)
+	}
+}
+
 // A node that has predecessors in two shards joins one of them.
 func TestPlannerUsesASuccessorOfTwoNodes(t *testing.T) {
 	t.Parallel()

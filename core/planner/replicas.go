@@ -35,6 +35,21 @@ func (l *Layout) FillsWith(id topology.NodeID) bool {
 	return change != nil && change.Subject == id
 }
 
+// CriticalLosses returns the members that are gone, and have left a shard with fewer than two
+// others. It ignores a shard that is complete as far as the layout knows.
+func (l *Layout) CriticalLosses(gone func(topology.NodeID) bool) (losses []topology.NodeID) {
+	for _, s := range l.active {
+		if complete := s.stable() && !l.short(s); complete || l.policy.Members < 2 {
+			continue
+		}
+		lost := slices.DeleteFunc(slices.Clone(s.Members), func(id topology.NodeID) bool { return !gone(id) })
+		if len(s.Members)-len(lost) < 2 {
+			losses = append(losses, lost...)
+		}
+	}
+	return losses
+}
+
 func (l *Layout) short(s *shard) bool { return len(s.staying) < l.policy.Members }
 
 // fillShard gives a shard a replica, in a new domain or else on a new machine if possible. It returns
@@ -98,7 +113,8 @@ func neededAtHome(n *node, s *shard) (needed bool) {
 		if !old.lost {
 			remaining--
 		}
-		fillable := home != n.shard && home.active && home.primary.up
+		canServe := home.primary.up || len(home.copies()) > 0 // perhaps after a failover
+		fillable := home != n.shard && home.active && canServe
 		needed = needed || (fillable && remaining <= len(s.members))
 	}
 	return needed

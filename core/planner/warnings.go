@@ -14,8 +14,8 @@ const (
 	manual = "manual"
 	// Settled: the cluster meets its policy.
 	Settled = "settled"
-	// repairing: it will come closer by itself.
-	repairing = "repairing"
+	// Repairing: it will come closer by itself.
+	Repairing = "repairing"
 	// degraded: it needs more nodes, or failed ones to return.
 	degraded = "degraded"
 )
@@ -33,9 +33,9 @@ func (l *Layout) Status() string {
 	case l.policy.Members == 0:
 		return manual
 	case slices.ContainsFunc(l.nodes, l.handsOver):
-		return repairing
+		return Repairing
 	case l.state.Migrating() || slices.ContainsFunc(l.nodes, syncing) || l.votersPending() || l.Next() != nil:
-		return repairing
+		return Repairing
 	case len(l.lackingReplicas()) > 0 || l.lacksShards() || l.hasExtraShards() || slices.ContainsFunc(l.nodes, l.undrained):
 		return degraded
 	}
