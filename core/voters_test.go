@@ -260,6 +260,29 @@ func TestWipedReplicaIsNotReadyUntilTheOperatorDecides(t *testing.T) {
 	g.awaitReady(1)
 }
 
+// A voter that answers again before it is replaced can get a vote later, like any other node.
+func TestVoterThatAnswersAgainKeepsNoPenalty(t *testing.T) {
+	t.Parallel()
+	g, _ := newManualGroup(t, 3)
+	for i := range g.nodes {
+		g.expect(i, "CONFIG SET cluster-replacement-delay 3000", replyOK)
+	}
+	g.advance(5 * time.Second)
+	silent := 1 + g.leader()%2 // neither the leader nor the primary, which becomes the sole voter
+	g.stuck[silent] = true
+	g.awaitOK(g.leader(), "CLUSTER PLACEMENT VOTERS 3")
+	g.advance(6 * time.Second)
+	clear(g.stuck)
+	g.advance(3 * time.Second)
+	for _, voters := range []int{1, 3} {
+		g.awaitOK(g.leader(), fmt.Sprint("CLUSTER PLACEMENT VOTERS ", voters))
+		g.advance(10 * time.Second)
+		if got := g.raftVoters(g.leader()); len(got) != voters {
+			t.Fatalf("the policy asks for %d voters, and raft has %v", voters, got)
+		}
+	}
+}
+
 // A voter that is silent because of an outage is not taken for one whose disk has failed: neither
 // before the outage is detected, nor while it catches up afterwards.
 func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {

@@ -221,19 +221,20 @@ func (n *Node) isSilent(id wire.NodeID) bool {
 	return member && at <= n.at.Now
 }
 
-// recordSilent updates the list of live but silent voters.
+// recordSilent updates the list of live but silent voters. A node that still votes is judged anew,
+// so that one which answers again before it is replaced keeps no penalty.
 func (n *Node) recordSilent() {
 	v := &n.voting
 	v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool {
 		node, _ := n.state.Node(s.node)
-		return s.until <= n.at.Now || node.Boot != s.boot || n.Health(s.node) == topology.Failed
+		hasEnded := s.until <= n.at.Now || node.Boot != s.boot || n.Health(s.node) == topology.Failed
+		return hasEnded || slices.Contains(n.state.Voters(), s.node)
 	})
 	for _, id := range n.state.Voters() {
 		if n.Health(id) != topology.Alive || !n.isSilent(id) {
 			continue
 		}
 		node, _ := n.state.Node(id)
-		v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool { return s.node == id })
 		v.silent = append(v.silent, silentVoter{id, node.Boot, n.at.Now + silencePenalty*n.settings.ReplacementDelay})
 	}
 }
