@@ -221,14 +221,15 @@ func (n *Node) isSilent(id wire.NodeID) bool {
 	return member && at <= n.at.Now
 }
 
-// recordSilent updates the list of live but silent voters. A node that still votes is judged anew,
+// recordSilent updates the list of live but silent voters. A live voter is judged anew,
 // so that one which answers again before it is replaced keeps no penalty.
 func (n *Node) recordSilent() {
 	v := &n.voting
 	v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool {
 		node, _ := n.state.Node(s.node)
 		hasEnded := s.until <= n.at.Now || node.Boot != s.boot || n.Health(s.node) == topology.Failed
-		return hasEnded || slices.Contains(n.state.Voters(), s.node)
+		isLiveVoter := n.Health(s.node) == topology.Alive && slices.Contains(n.state.Voters(), s.node)
+		return hasEnded || isLiveVoter
 	})
 	for _, id := range n.state.Voters() {
 		if n.Health(id) != topology.Alive || !n.isSilent(id) {
