@@ -337,6 +337,20 @@ func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
 	}
 }
 
+// A loss is critical while the shard has a copy to protect. Nothing that a new node waits for could help it afterwards.
+func TestLossIsCriticalOnlyBesideALastCopy(t *testing.T) {
+	t.Parallel()
+	m := newPlanModel(t, topology.Policy{Shards: 1, Members: 2}, []topology.Node{{Host: "10.0.0.1"}, {Host: "10.0.0.2"}})
+	m.converge(false)
+	gone := func(id topology.NodeID) bool { return !m.up(id) }
+	for i, want := range [][]topology.NodeID{{{1}}, nil} {
+		m.conditions[topology.NodeID{byte(i + 1)}] = Condition{Health: topology.Failed}
+		if got := NewLayout(m.state, m.condition).CriticalLosses(gone); !slices.Equal(got, want) {
+			t.Errorf("after %d failures, the critical losses are %v", i+1, got)
+		}
+	}
+}
+
 // A node that has predecessors in two shards joins one of them.
 func TestPlannerUsesASuccessorOfTwoNodes(t *testing.T) {
 	t.Parallel()

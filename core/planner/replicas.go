@@ -36,10 +36,10 @@ func (l *Layout) FillsWith(id topology.NodeID) bool {
 }
 
 // CriticalLosses returns the members that are gone, and have left a shard with fewer than two
-// others. It ignores a shard that is complete as far as the layout knows.
+// others. It ignores a shard that is complete as far as the layout knows, and one that has no copy left.
 func (l *Layout) CriticalLosses(gone func(topology.NodeID) bool) (losses []topology.NodeID) {
 	for _, s := range l.active {
-		if complete := s.stable() && !l.short(s); complete || l.policy.Members < 2 {
+		if complete := s.stable() && !l.short(s); complete || len(s.copies()) == 0 || l.policy.Members < 2 {
 			continue
 		}
 		lost := slices.DeleteFunc(slices.Clone(s.Members), func(id topology.NodeID) bool { return !gone(id) })
