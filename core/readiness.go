@@ -8,9 +8,9 @@ import (
 )
 
 // WhyNotReady returns why a rolling update must not stop the next node yet, or "" if this node does
-// its part in the cluster. Unlike Ready, that can change back and forth. Only a new node waits for
-// other shards, because otherwise one lost shard would take every node out of its load balancer. Call
-// it between steps, or from Options.Process.
+// its part in the cluster. Unlike Ready, that can change back and forth. Only a new node, or one that
+// has replaced a member, waits for other shards, because otherwise one lost shard would take every
+// node out of its load balancer. Call it between steps, or from Options.Process.
 func (n *Node) WhyNotReady() string {
 	switch {
 	case n.Loading():
