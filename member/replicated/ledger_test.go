@@ -70,8 +70,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// limited ends a hang. It allows for the race detector, under which loading all slots takes ten times as long.
 func limited(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -97,6 +97,9 @@ func (m *mover) startRuns(c *chore, wanted, urgent slots.Set, work func(*task, s
 	if m.now() >= c.restUntil {
 		c.resting = slots.Set{}
 	}
+	if c.hasLongRun() { // inUse visits each slot, which is too slow to repeat for all in each step of that run
+		wanted = wanted.Intersect(urgent)
+	}
 	wanted = wanted.Subtract(m.busy).Subtract(c.resting)
 	wanted = wanted.Subtract(m.gate.inUse(wanted))
 	start := func(set slots.Set, cutAt time.Duration) {
@@ -108,8 +111,7 @@ func (m *mover) startRuns(c *chore, wanted, urgent slots.Set, work func(*task, s
 	for wanted.Overlaps(urgent) && len(c.runs) < maxUrgentRuns {
 		start(lowest(wanted.Intersect(urgent), 1), 0)
 	}
-	hasLongRun := slices.ContainsFunc(c.runs, func(r *run) bool { return r.cutAt != 0 })
-	if wanted.Empty() || hasLongRun || len(c.runs) >= maxRuns || m.now() < c.pausedUntil {
+	if wanted.Empty() || c.hasLongRun() || len(c.runs) >= maxRuns || m.now() < c.pausedUntil {
 		return
 	}
 	if c.failures > 0 { // the neighbours of a bad slot may be bad too
@@ -130,6 +132,11 @@ func (m *mover) startRun(c *chore, r *run, work func(*task) error, succeeded fun
 			m.failRun(c, r, err)
 		}
 	})
+}
+
+// hasLongRun reports whether a run for many slots is under way.
+func (c *chore) hasLongRun() bool {
+	return slices.ContainsFunc(c.runs, func(r *run) bool { return r.cutAt != 0 })
 }
 
 func (c *chore) remove(r *run) (found bool) {
