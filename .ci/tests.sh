@@ -116,7 +116,7 @@ check_narrow() {
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
 # real nodes, only CI_ALL runs all. Those that begin with TestRace start each of a node's goroutines.
 check_race() {
-  local sweeps some='^TestRace' packages=(. ./transport/udp/... ./transport/busy ./internal/disk ./sim/search)
+  local simulated some='^TestRace' packages=(. ./transport/udp/... ./transport/busy ./internal/disk ./sim/search)
   packages+=(./internal/server/{clientio,daemon,logging,relay,wal})
   need_redis
   if [[ -n ${CI_ALL:-} ]]; then
@@ -126,10 +126,11 @@ check_race() {
   fi
   CGO_ENABLED=1 go test -race -vet=off -timeout 8m "${packages[@]}"
   CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" ./cmd/embernode/internal/realnodetest ./internal/server
-  # The simulations of member start no goroutine, and the race detector makes them ten times slower. So they
-  # run at their small sizes here, and the sweeps only in other sections.
-  sweeps=$(sed -nE 's/^func (Test\w+)\(.*/\1/p' member/internal/engine/*sweep_test.go | paste -sd '|')
-  CGO_ENABLED=1 EMBER_LONG_TESTS=0 go test -race -vet=off -timeout 20m -skip "ListenOnAllInterfaces|^($sweeps)\$" ./member/...
+  # The simulations of member start no goroutine, and the race detector makes them ten times slower. So the
+  # long ones, whose files have no test of a real member, run only in other sections.
+  simulated=$(sed -nE 's/^func (Test\w+)\(.*/\1/p' \
+    member/internal/engine/{*sweep,balance,cluster,durable,move,policy,replicas_cases,replicas_health,roll}_test.go | paste -sd '|')
+  CGO_ENABLED=1 EMBER_LONG_TESTS=0 go test -race -vet=off -timeout 15m -skip "ListenOnAllInterfaces|^($simulated)\$" ./member/...
   CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run Steering ./embertest
   CGO_ENABLED=1 run_tests -C integration -race -vet=off -timeout 8m -run Concurrently ./embertest
   [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -C integration -race -vet=off -timeout 8m ./clients
