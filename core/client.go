@@ -13,6 +13,9 @@ type clientHost struct{ node *Node }
 // Resume implements clients.Host.
 func (h clientHost) Resume(c *clients.Client) { h.node.resume(c) }
 
+// ResumeOne implements clients.Host.
+func (h clientHost) ResumeOne(c *clients.Client) { h.node.executeNext(c) }
+
 // Unblock implements clients.Host.
 func (h clientHost) Unblock(c *clients.Client) { h.node.blocking.Remove(h.node.blocking.Of(c)) }
 

@@ -59,7 +59,8 @@ type ClientInput struct {
 }
 
 // ClientDrained reports that all replies up to a ReplyAndDrain were sent, so the client may
-// continue.
+// continue. A driver that has left the client's input unread during a long stall first checks that
+// the client is still there.
 type ClientDrained struct {
 	Client ClientID
 }

@@ -194,8 +194,12 @@ func (i Inspector) Stops() bool { return i.node.saves.Stops() }
 // OutOfTime reports whether commands wait because a step has used up Options.StepBudget.
 func (i Inspector) OutOfTime() bool { return i.node.budget.IsSpent() }
 
-// AwaitsTurn reports whether a client waits only because it shares the node's time with others.
+// AwaitsTurn reports whether a client waits only because it shares the node's time with others, or for
+// the ClientDrained event that follows its first reply after a stall.
 func (i Inspector) AwaitsTurn(id ClientID) bool {
 	c := i.node.clients.Get(id)
+	if c != nil && c.Out.Probing() {
+		return !c.Out.AwaitsProbeReply()
+	}
 	return c != nil && c.AwaitsTurn()
 }

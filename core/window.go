@@ -21,6 +21,19 @@ func (n *Node) receive(c *clients.Client, input []byte) {
 	}
 }
 
+// executeNext executes a client's next buffered command, unless the client is held, and keeps the rest.
+func (n *Node) executeNext(c *clients.Client) {
+	if !n.batch.Add(c, nil) {
+		return
+	}
+	r := &n.batch.Inputs[c.Input]
+	n.authenticated(c)
+	taken, _ := n.batch.ParseNext(c.Input) // a protocol error is in the window too
+	n.executeWindow()
+	r.Stopped = r.Stopped || taken // so that End keeps the rest for a new parse
+	n.batch.End()
+}
+
 // parse adds a client's commands to the window, and executes the window whenever it or the
 // keyspace's prefetch window is full.
 func (n *Node) parse(index int) {

@@ -14,7 +14,7 @@ const (
 	Reply EffectKind = iota + 1
 	// ReplyAndDrain sends Bytes to Client and requests a ClientDrained event once all output has
 	// been written. The node pauses the client's commands until then. This backpressure bounds the
-	// memory used by a client that does not read.
+	// memory used by a client that does not read. Bytes may be empty.
 	ReplyAndDrain
 	// CloseClient closes Client after its output has been written, or immediately if Abort is set.
 	// No ClientClosed event follows.

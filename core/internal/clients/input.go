@@ -92,12 +92,15 @@ const maxWaitingInput = 32 << 10
 // InputWaits reports whether a client goes on sending while its input waits for the node. One that
 // only awaits its reply must still be read, so that the node sees it give up (see input_end.go).
 func (c *Client) InputWaits() bool {
-	if min(len(c.Pending), c.lateInput) < maxWaitingInput {
+	if !c.sendsAhead() {
 		return false
 	}
 	awaitsCommit := c.Out.Holds() && !c.Out.Draining()
-	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield|HeldByRest) != 0
+	return awaitsCommit || c.Out.Probing() || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield|HeldByRest) != 0
 }
+
+// sendsAhead reports whether much of a client's unexecuted input has arrived while it waited.
+func (c *Client) sendsAhead() bool { return min(len(c.Pending), c.lateInput) >= maxWaitingInput }
 
 // AwaitsTurn reports whether a client waits only because it shares the node's time: for the commands
 // of others, or for the next piece of its own.

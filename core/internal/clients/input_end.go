@@ -54,6 +54,9 @@ func (t *Table) EndInput(c *Client) {
 // the commit of many earlier replies, unless the client goes on sending. A bulk load on a slow disk
 // spends most of its time in that wait, so the end of its input there does not mean that it has given up.
 func (t *Table) stalledFor(c *Client) time.Duration {
+	if c.Out.AwaitsProbeReply() { // the client has not seen its long stall end
+		return longStall
+	}
 	stalled := t.heldFor(c, stalls)
 	if c.InputWaits() {
 		return stalled

@@ -12,8 +12,12 @@ func (t *Table) ReleaseReplies() {
 	waiting := t.out.TakeWaiting()
 	for _, q := range waiting {
 		if c := t.ofQueue(q); c != nil {
+			stalled := q.FullFor(t.at.Now)
 			t.ReleaseTo(c)
 			t.out.List(q)
+			if q.Len() == 0 && t.mayHaveGivenUp(c, stalled) {
+				t.out.Probe(q)
+			}
 		}
 	}
 	// Resume only after the list is rebuilt, because new commands may add to it.

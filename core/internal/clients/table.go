@@ -26,6 +26,8 @@ type Host interface {
 	Condition(reason Hold) Condition
 	// Resume executes the input that arrived while a client was held, unless it still is.
 	Resume(*Client)
+	// ResumeOne is Resume for only the next command.
+	ResumeOne(*Client)
 	// IsOutOfTime reports whether the step may execute no more commands.
 	IsOutOfTime() bool
 	// Unblock forgets a client that is removed while it is blocked on keys.

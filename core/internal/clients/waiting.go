@@ -64,6 +64,8 @@ type wait struct {
 	under Condition
 	// began is when the wait began, and end when it times out, or Never.
 	began, end time.Duration
+	// stalledAt is when the command began a stall that pauses the input, in this wait or an earlier one, or Never.
+	stalledAt time.Duration
 }
 
 // Hold holds a client for a listed reason, until end at the latest.
@@ -72,7 +74,11 @@ func (t *Table) Hold(reason Hold, c *Client, end time.Duration) {
 		c.Held |= reason
 		under := t.host.Condition(reason)
 		under.Over = false // a wait goes on if its condition ceases to be over
-		t.waits = append(t.waits, wait{c, reason, under, t.at.Now, end})
+		stalledAt := step.Never
+		if reason&stalls&^HeldByConfig != 0 && under.Cause != waits.Pause { // the driver reads on in those two
+			stalledAt = t.at.Now
+		}
+		t.waits = append(t.waits, wait{c, reason, under, t.at.Now, end, stalledAt})
 	}
 }
 
@@ -136,9 +142,15 @@ func (t *Table) holdAgain(released []wait) {
 // same cause, the wait goes on instead, so that a long one does not look like many short ones.
 func (t *Table) resume(w *wait) {
 	ordinal := w.client.Ordinal
-	t.host.Resume(w.client)
-	if len(t.waits) > 0 && w.client.Ordinal == ordinal {
-		if next := &t.waits[len(t.waits)-1]; next.client == w.client && next.under.Cause == w.under.Cause {
+	if t.mayHaveGivenUp(w.client, t.at.Now-w.stalledAt) {
+		t.resumeWithProbe(w.client, w.reason)
+	} else {
+		t.host.Resume(w.client)
+	}
+	if last := len(t.waits) - 1; last >= 0 && t.waits[last].client == w.client && w.client.Ordinal == ordinal {
+		next := &t.waits[last]
+		next.stalledAt = min(next.stalledAt, w.stalledAt)
+		if next.under.Cause == w.under.Cause {
 			next.began = w.began
 			return
 		}

@@ -230,6 +230,22 @@ func (o *Out) Send(q *Queue, bytes []byte, drain, kept bool) {
 	o.emit(q, step.Effect{Kind: kind, Client: q.client, Bytes: bytes, Kept: kept})
 }
 
+// Probe makes the client's next commands wait until a reply has been sent and the output has drained,
+// however little there is. The driver then has the chance to find that the client has gone.
+func (o *Out) Probe(q *Queue) {
+	q.held |= probing
+	if len(q.waiting) == 0 {
+		o.drainProbe(q)
+	}
+}
+
+// drainProbe asks for the drain that ends a probe, if there is one and it has not asked yet.
+func (o *Out) drainProbe(q *Queue) {
+	if q.AwaitsProbeReply() {
+		o.Send(q, nil, true, false)
+	}
+}
+
 func (o *Out) emit(q *Queue, reply step.Effect) {
 	if q.dropped {
 		return
@@ -352,6 +368,7 @@ func (o *Out) Release(q *Queue) (empty bool) {
 			q.waiting = q.waiting[1:]
 		}
 		o.emit(q, step.Effect{Kind: step.Reply, Client: q.client, Bytes: bytes, Kept: kept})
+		o.drainProbe(q)
 	}
 	if len(q.waiting) > 0 {
 		return false

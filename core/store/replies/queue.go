@@ -40,6 +40,7 @@ type hold uint8
 const (
 	draining hold = 1 << iota // a burst of output has not drained yet
 	full                      // the parked replies exceed the limit, or are the client's last
+	probing                   // the driver has yet to show that the client is still there
 )
 
 // NewQueue returns the queue for a new client.
@@ -64,9 +65,15 @@ func (q *Queue) FullFor(now time.Duration) time.Duration {
 // Draining reports whether a burst of output has yet to drain.
 func (q *Queue) Draining() bool { return q.held&draining != 0 }
 
+// Probing reports whether the client waits because of Out.Probe.
+func (q *Queue) Probing() bool { return q.held&probing != 0 }
+
+// AwaitsProbeReply reports whether the reply for a probe is still parked.
+func (q *Queue) AwaitsProbeReply() bool { return q.held&(probing|draining) == probing }
+
 // Drained records that all output sent to the client has drained.
 func (q *Queue) Drained() {
-	q.held &^= draining
+	q.held &^= draining | probing
 	q.unread = 0
 }
 

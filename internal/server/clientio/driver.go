@@ -25,7 +25,8 @@ type Driver interface {
 	// Send queues bytes for a client. They are borrowed until the next Flush. If kept is set, the
 	// caller never modifies them again, so the driver need not copy them.
 	Send(client core.ClientID, bytes []byte, kept bool)
-	// ReportDrained lists the client in Events.Drained once its output has drained.
+	// ReportDrained lists the client in Events.Drained once its output has drained, and after a long
+	// stall not before the check of PauseInput.
 	ReportDrained(client core.ClientID)
 	// PauseInput sets whether the driver leaves a client's input unread, from the next Flush on.
 	// After a long stall, the driver first checks that the client is still there. See inputPause.

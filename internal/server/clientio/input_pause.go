@@ -8,7 +8,7 @@ type Pause uint8
 // The values of Pause.
 const (
 	NotPaused    Pause = iota
-	AwaitingTurn       // the node is running commands, and this client's will follow
+	AwaitingTurn       // its commands will follow those of others, or the drain of its output
 	Stalled            // its commands wait for the disk or for other nodes
 )
 
@@ -19,7 +19,8 @@ const (
 // the close after it. Reading on would take unbounded memory, and would not tell a client that has
 // gone from one that has only closed its sending side. But only the first answers a reply with a
 // reset. So after a long stall the input stays unread until a reply has had time to cause that.
-// The replies are those to the commands that the node has read already, at most a few hundred kB.
+// The node has read a few hundred kB of commands already. It holds those that newer writes may have
+// overtaken until the output has drained, so the driver does not report that any sooner either.
 //
 // CLIENT PAUSE does not pause the input. The node goes on reading, and closes a client whose input
 // does not fit in the cgroup.
@@ -56,6 +57,11 @@ const (
 // isInLongStall reports whether a client that resets its connection now has given up.
 func (p *inputPause) isInLongStall(now time.Duration) bool {
 	return p.pause == Stalled && now-p.pausedAt >= longPause
+}
+
+// isInDoubt reports whether a client may have given up without the driver knowing it yet.
+func (p *outputPolicy) isInDoubt(c *clientState) bool {
+	return c.resetWait > 0 || c.isInLongStall(p.options.Clock())
 }
 
 // setPaused implements Driver.PauseInput.

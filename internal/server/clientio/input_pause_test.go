@@ -53,3 +53,28 @@ func TestInputResumesAfterAPause(t *testing.T) {
 		}
 	}
 }
+
+// The node runs the commands that it has buffered as soon as it learns of the drain.
+func TestDrainWaitsForTheResetAfterAStall(t *testing.T) {
+	for _, isReset := range []bool{false, true} {
+		now := time.Hour
+		p, c := newOutputPolicy(Options{Clock: func() time.Duration { return now }}, slog.New(slog.DiscardHandler)), &clientState{}
+		drains := func() bool { return p.decide(c, 0)&doReportDrained != 0 }
+		p.setPaused(c, Stalled)
+		now += time.Minute
+		c.add(nil, false)
+		c.reportDrained = true
+		if drains() {
+			t.Fatal("the output drains in the step that ends the stall")
+		}
+		p.setPaused(c, AwaitingTurn)
+		if drains() {
+			t.Fatal("the output drains before a reset can arrive")
+		}
+		now += maxResetWait
+		c.hasGivenUp(now, func() bool { return isReset })
+		if got := drains(); got == isReset {
+			t.Errorf("reset is %t, and drained is %t", isReset, got)
+		}
+	}
+}

@@ -176,7 +176,7 @@ func (p *outputPolicy) decide(c *clientState, queued int) (do actions) {
 		c.slowed = slowed
 		do |= doThrottle
 	}
-	if c.reportDrained && !slow {
+	if c.reportDrained && !slow && !p.isInDoubt(c) {
 		c.reportDrained = false
 		do |= doReportDrained
 	}
