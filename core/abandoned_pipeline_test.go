@@ -116,3 +116,25 @@ func TestOnlyTheStalledCommandRunsAfterAStallOfSomeKeys(t *testing.T) {
 		t.Errorf("after the probe, the client gets %q", got)
 	}
 }
+
+// If the driver read on, it could find an end of the input that the client had sent before the stall.
+func TestInputStaysPausedDuringAProbeWithLittleLeft(t *testing.T) {
+	slow, options := &slowClients{}, alwaysSync()
+	options.Observer = slow
+	options.StepBudget = 150 * time.Millisecond
+	options.Elapsed = func() time.Duration { return slow.elapsed }
+	options.Limits.Unpersisted = 1 << 20
+	h := openHarness(t, options)
+	h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
+	h.open(1)
+	h.send(1, "SET key first\r\n")
+	h.send(1, request("EVAL", "return 1", "0", strings.Repeat("x", 40_000))+"SET key last\r\n")
+	h.tick(time.Second)
+	h.persistData()
+	if !h.node.clients.Get(1).Out.AwaitsProbeReply() {
+		t.Fatal("the client does not wait for a probe")
+	}
+	if node := Inspect(h.node); !node.InputWaits(1) || node.AwaitsTurn(1) {
+		t.Error("the client is not stalled while its replies wait")
+	}
+}

@@ -92,11 +92,14 @@ const maxWaitingInput = 32 << 10
 // InputWaits reports whether a client goes on sending while its input waits for the node. One that
 // only awaits its reply must still be read, so that the node sees it give up (see input_end.go).
 func (c *Client) InputWaits() bool {
+	if c.Out.Probing() { // an end of the input that the driver read now would look like giving up
+		return true
+	}
 	if !c.sendsAhead() {
 		return false
 	}
 	awaitsCommit := c.Out.Holds() && !c.Out.Draining()
-	return awaitsCommit || c.Out.Probing() || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield|HeldByRest) != 0
+	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield|HeldByRest) != 0
 }
 
 // sendsAhead reports whether much of a client's unexecuted input has arrived while it waited.
