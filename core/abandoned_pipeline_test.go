@@ -8,6 +8,19 @@ import (
 	"time"
 )
 
+// openBehindAFullQueue returns a node whose writes wait for the disk. A script of client 1 uses up a step.
+func openBehindAFullQueue(t *testing.T) *harness {
+	slow, options := &slowClients{}, alwaysSync()
+	options.Observer = slow
+	options.StepBudget = 150 * time.Millisecond
+	options.Elapsed = func() time.Duration { return slow.elapsed }
+	options.Limits.Unpersisted = 1 << 20
+	h := openHarness(t, options)
+	h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
+	h.open(1)
+	return h
+}
+
 // Client 1 sends a pipeline during a stall, and client 2 then writes the same key. The driver has
 // stopped reading from client 1, so only a reply can show whether it has given up.
 func TestBufferedPipelineAwaitsAProbeAfterAStall(t *testing.T) {
@@ -16,14 +29,7 @@ func TestBufferedPipelineAwaitsAProbeAfterAStall(t *testing.T) {
 	pipeline := strings.Repeat(request("SET", "key", old), length)
 	for name, stall := range map[string]func(*testing.T) *harness{
 		"the disk is behind, and each write uses up a step": func(t *testing.T) *harness {
-			slow, options := &slowClients{}, alwaysSync()
-			options.Observer = slow
-			options.StepBudget = 150 * time.Millisecond
-			options.Elapsed = func() time.Duration { return slow.elapsed }
-			options.Limits.Unpersisted = 1 << 20
-			h := openHarness(t, options)
-			h.open(1)
-			h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
+			h := openBehindAFullQueue(t)
 			h.send(1, request("EVAL", "return redis.call('set', KEYS[1], 1)", "1", "key"))
 			return h
 		},
@@ -119,14 +125,7 @@ func TestOnlyTheStalledCommandRunsAfterAStallOfSomeKeys(t *testing.T) {
 
 // If the driver read on, it could find an end of the input that the client had sent before the stall.
 func TestInputStaysPausedDuringAProbeWithLittleLeft(t *testing.T) {
-	slow, options := &slowClients{}, alwaysSync()
-	options.Observer = slow
-	options.StepBudget = 150 * time.Millisecond
-	options.Elapsed = func() time.Duration { return slow.elapsed }
-	options.Limits.Unpersisted = 1 << 20
-	h := openHarness(t, options)
-	h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
-	h.open(1)
+	h := openBehindAFullQueue(t)
 	h.send(1, "SET key first\r\n")
 	h.send(1, request("EVAL", "return 1", "0", strings.Repeat("x", 40_000))+"SET key last\r\n")
 	h.tick(time.Second)
