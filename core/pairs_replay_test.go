@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // This file compares a run of TestPairsOfStates with a single node that executes the same commands.
@@ -49,12 +51,27 @@ func (h *pairHistory) Applied(client ClientID, ordinal uint64, mutation *keyspac
 
 func (*pairHistory) Decided(topology.Command, *topology.State, *topology.State) {}
 
+// startSingle returns a single node. It owns all slots from its founding, which costs far less than
+// the CLUSTER ADDSLOTSRANGE of openHarness.
+func (r *pairRun) startSingle() *harness {
+	spec := emptyShards(1)[0]
+	spec.Slots = slots.All()
+	state, err := topology.Build(wire.ClusterID{9}, spec)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	id := spec.Nodes[0].ID
+	state, _ = state.Apply(topology.SetVoters{Voters: []wire.NodeID{id}})
+	records := FoundingLog(id, 0, state.WithFormat(topology.NewestFormat()))
+	options := pairOptions()
+	options.DataLog, options.Settings.AppendOnly, options.ScriptSlice = false, false, 0
+	return readyHarness(r.t, options, Recovered{Position: uint64(len(records)), Records: records})
+}
+
 // replay runs the history on a single node, and compares the replies. It returns that node, and the
 // keys that the cases have changed.
 func (r *pairRun) replay() (single *harness, changed map[string]bool) {
-	options := pairOptions()
-	options.DataLog, options.Settings.AppendOnly, options.ScriptSlice = false, false, 0
-	single, changed = openHarness(r.t, options), map[string]bool{}
+	single, changed = r.startSingle(), map[string]bool{}
 	r.history.add(pairEvent{})
 	events, last := r.history.events, map[*pairCall]int{}
 	for i, e := range events {
