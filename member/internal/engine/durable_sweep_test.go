@@ -537,14 +537,7 @@ func TestSweepFindsPlantedBugsOfTheDataLog(t *testing.T) {
 	quick := []string{"a member acknowledges a write before its sync"}
 	for _, name := range longtest.Pick(quick, slices.Sorted(maps.Keys(engine.PlantedLogBugs))) {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(300) {
-				failure := sweepDurable(t, seed, map[string]int{}, engine.PlantedLogBugs[name]).Failure()
-				if failure != nil && failure.Verdict == sim.Violation {
-					t.Logf("seed %d: %.200s", seed, fmt.Sprint(failure))
-					return
-				}
-			}
-			t.Error("no seed has found the bug")
+			findPlantedBug(t, name, 300, sweepDurable, engine.PlantedLogBugs[name])
 		})
 	}
 }

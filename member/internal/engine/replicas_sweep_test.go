@@ -204,16 +204,34 @@ func TestReplicasAreLinearizableUnderFaults(t *testing.T) {
 func TestSweepFindsPlantedBugsOfReplicas(t *testing.T) {
 	quick := []string{"a write does not wait for the replicas", "a full sync applies those writes twice"}
 	for _, name := range longtest.Pick(quick, slices.Sorted(maps.Keys(engine.PlantedReplicationBugs))) {
-		plant := engine.PlantedReplicationBugs[name]
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(200) {
-				failure := sweepReplicas(t, seed, map[string]int{}, plant).Failure()
-				if failure != nil && failure.Verdict == sim.Violation {
-					t.Logf("seed %d: %.200s", seed, fmt.Sprint(failure))
-					return
-				}
-			}
-			t.Error("no seed has found the bug")
+			findPlantedBug(t, name, 200, sweepReplicas, engine.PlantedReplicationBugs[name])
 		})
 	}
+}
+
+// firstSeeds has a seed that has found each of the planted bugs that few seeds find. An outdated
+// entry only costs time. To renew it, copy the seed that the test logs.
+var firstSeeds = map[string]uint64{
+	"a move commits before the target's disks have the slots":    56,
+	"a move commits before the target's replicas have the slots": 16,
+	"a rewrite releases the log before its end":                  72,
+	"the source of a move serves while its commit is pending":    31,
+}
+
+// A seedRunner runs one seed of a sweep.
+type seedRunner func(t *testing.T, seed uint64, reached map[string]int, plant func(*engine.Process)) *counters
+
+// findPlantedBug fails unless one of the seeds from 0 to seeds-1 finds a violation. It begins with the
+// bug's entry in firstSeeds, and wraps around.
+func findPlantedBug(t *testing.T, name string, seeds uint64, run seedRunner, plant func(*engine.Process)) {
+	for i := range seeds {
+		seed := (firstSeeds[name] + i) % seeds
+		failure := run(t, seed, map[string]int{}, plant).Failure()
+		if failure != nil && failure.Verdict == sim.Violation {
+			t.Logf("seed %d: %.200s", seed, fmt.Sprint(failure))
+			return
+		}
+	}
+	t.Error("no seed has found the bug")
 }
