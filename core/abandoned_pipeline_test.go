@@ -8,12 +8,8 @@ import (
 	"time"
 )
 
-// openBehindAFullQueue returns a node whose writes wait for the disk. A script of client 1 uses up a step.
-func openBehindAFullQueue(t *testing.T) *harness {
-	slow, options := &slowClients{}, alwaysSync()
-	options.Observer = slow
-	options.StepBudget = 150 * time.Millisecond
-	options.Elapsed = func() time.Duration { return slow.elapsed }
+// openBehindAFullQueue returns a node whose writes wait for the disk.
+func openBehindAFullQueue(t *testing.T, options Options) *harness {
 	options.Limits.Unpersisted = 1 << 20
 	h := openHarness(t, options)
 	h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
@@ -29,7 +25,11 @@ func TestBufferedPipelineAwaitsAProbeAfterAStall(t *testing.T) {
 	pipeline := strings.Repeat(request("SET", "key", old), length)
 	for name, stall := range map[string]func(*testing.T) *harness{
 		"the disk is behind, and each write uses up a step": func(t *testing.T) *harness {
-			h := openBehindAFullQueue(t)
+			slow, options := &slowClients{}, alwaysSync()
+			options.Observer = slow
+			options.StepBudget = 150 * time.Millisecond
+			options.Elapsed = func() time.Duration { return slow.elapsed }
+			h := openBehindAFullQueue(t, options)
 			h.send(1, request("EVAL", "return redis.call('set', KEYS[1], 1)", "1", "key"))
 			return h
 		},
@@ -51,15 +51,15 @@ func TestBufferedPipelineAwaitsAProbeAfterAStall(t *testing.T) {
 		endStall := func(t *testing.T, after time.Duration) *harness {
 			h := stall(t)
 			h.send(1, pipeline)
-			if node := Inspect(h.node); !node.InputWaits(1) || node.AwaitsTurn(1) {
+			if !Inspect(h.node).InputWaits(1) {
 				t.Fatal("the client is not stalled")
 			}
 			h.tick(after)
 			h.open(2)
 			h.send(2, "SET key newer\r\n")
 			h.persistData()
-			if h.replies[1] == "" && (slices.Contains(h.drains, 1) || (after > 100*time.Millisecond && Inspect(h.node).AwaitsTurn(1))) {
-				t.Error("the driver learns that the stall is over before the client has a reply")
+			if h.replies[1] == "" && slices.Contains(h.drains, 1) {
+				t.Error("the driver waits for a reset before the client has a reply")
 			}
 			settle(h)
 			return h
@@ -67,7 +67,7 @@ func TestBufferedPipelineAwaitsAProbeAfterAStall(t *testing.T) {
 		t.Run(name+"/the client has given up", func(t *testing.T) {
 			h := endStall(t, time.Second)
 			node := Inspect(h.node)
-			if h.take(1) != replyOK || !slices.Contains(h.drains, 1) || !node.InputWaits(1) || !node.AwaitsTurn(1) {
+			if h.take(1) != replyOK || !slices.Contains(h.drains, 1) || !node.InputWaits(1) || node.ResetWait(1) < 250*time.Millisecond {
 				t.Error("the client does not wait for a probe with one reply")
 			}
 			h.step(&ClientClosed{Client: 1})
@@ -123,17 +123,101 @@ func TestOnlyTheStalledCommandRunsAfterAStallOfSomeKeys(t *testing.T) {
 	}
 }
 
-// If the driver read on, it could find an end of the input that the client had sent before the stall.
-func TestInputStaysPausedDuringAProbeWithLittleLeft(t *testing.T) {
-	h := openBehindAFullQueue(t)
+// longWrite is enough input for the driver to stop reading.
+var longWrite = request("SET", "key", strings.Repeat("x", 40_000))
+
+// stallPipeline stalls a pipeline of client 1 behind a full queue, and then lets the disk catch up.
+func stallPipeline(h *harness, length time.Duration) {
 	h.send(1, "SET key first\r\n")
-	h.send(1, request("EVAL", "return 1", "0", strings.Repeat("x", 40_000))+"SET key last\r\n")
-	h.tick(time.Second)
+	h.send(1, longWrite)
+	h.tick(length)
 	h.persistData()
-	if !h.node.clients.Get(1).Out.AwaitsProbeReply() {
-		t.Fatal("the client does not wait for a probe")
+}
+
+// The rest of the pipeline may be in the kernel. The commit may take longer than the stall did.
+func TestProbeAwaitsItsReplyAlthoughTheBufferIsEmpty(t *testing.T) {
+	h := openBehindAFullQueue(t, alwaysSync())
+	stallPipeline(h, time.Second)
+	h.tick(time.Minute)
+	if !Inspect(h.node).InputWaits(1) || len(h.drains) > 0 || !h.node.Blocked(1) {
+		t.Fatal("the client does not wait for its reply")
 	}
-	if node := Inspect(h.node); !node.InputWaits(1) || node.AwaitsTurn(1) {
-		t.Error("the client is not stalled while its replies wait")
+	h.persistData()
+	if got := Inspect(h.node).ResetWait(1); !slices.Contains(h.drains, 1) || got != 250*time.Millisecond {
+		t.Errorf("the node asks for the drains %v, after %v", h.drains, got)
+	}
+}
+
+// A bulk load on a slow disk would otherwise lose a sync and a quarter in each stall.
+func TestProbeIsShortIfTheStallRepeats(t *testing.T) {
+	const ms = time.Millisecond
+	for name, second := range map[string]struct {
+		gap, stall, wantWait time.Duration
+		wantsDrain           bool
+	}{
+		"it repeats":        {0, 640 * ms, 20 * ms, true},
+		"it is much longer": {0, 800 * ms, 200 * ms, false},
+		"it is much later":  {time.Second, 320 * ms, 80 * ms, false},
+	} {
+		h := openBehindAFullQueue(t, alwaysSync())
+		stallPipeline(h, 320*ms)
+		h.persistData()
+		h.drainAll()
+		h.tick(second.gap)
+		h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
+		stallPipeline(h, second.stall)
+		if wait, drains := Inspect(h.node).ResetWait(1), slices.Contains(h.drains, 1); wait != second.wantWait || drains != second.wantsDrain {
+			t.Errorf("%s: the wait for a reset is %v, and it has begun: %t", name, wait, drains)
+		}
+	}
+}
+
+// The end of the input leaves open whether the client has given up or has only sent all of a bulk load.
+func TestProbeJudgesInputThatEndsWhileRepliesWait(t *testing.T) {
+	for name, test := range map[string]struct {
+		endsAfter time.Duration
+		// verdict is what the driver reports if the node asks for a drain.
+		verdict Event
+		want    string
+	}{
+		"it ends early":             {99 * time.Millisecond, &ClientClosed{Client: 1}, "last"},
+		"it ends late":              {time.Second, &ClientDrained{Client: 1}, "last"},
+		"it ends late, and is gone": {time.Second, &ClientClosed{Client: 1}, "first"},
+	} {
+		options := alwaysSync()
+		options.Limits.ParkedReplies = 1
+		h := openHarness(t, options)
+		h.open(1)
+		h.send(1, "SET key first\r\n")
+		h.send(1, longWrite+"SET key last\r\n")
+		h.tick(test.endsAfter)
+		h.step(&ClientInputEnded{Client: 1})
+		h.tick(time.Second)
+		h.persistData()
+		if slices.Contains(h.drains, 1) {
+			h.step(test.verdict)
+		}
+		for range 3 {
+			h.persistData()
+		}
+		if got := h.do(0, "GET key"); !strings.HasSuffix(got, test.want+"\r\n") {
+			t.Errorf("%s: the key has %.30q, want %s", name, got, test.want)
+		}
+	}
+}
+
+// A stall goes on while its cause changes, here from the disk to CLIENT PAUSE and back.
+func TestStallOutlastsItsCause(t *testing.T) {
+	h := openBehindAFullQueue(t, alwaysSync())
+	h.send(1, "SET key abandoned\r\n")
+	h.tick(time.Second)
+	h.open(2)
+	h.send(2, "CLIENT PAUSE 10 WRITE\r\n")
+	h.advance(10 * time.Millisecond)
+	h.step(&ClientInputEnded{Client: 1})
+	h.persistData()
+	h.persistData()
+	if got := h.do(2, "EXISTS key"); got != replyOK+":0\r\n" {
+		t.Errorf("the other client gets %q", got)
 	}
 }

@@ -59,8 +59,7 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 
 func (n *Node) clientDrained(e *ClientDrained) {
 	if c := n.clients.Get(e.Client); c != nil {
-		c.Out.Drained()
-		n.resume(c)
+		n.clients.Drained(c)
 	}
 }
 

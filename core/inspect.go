@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/migration"
@@ -194,12 +195,12 @@ func (i Inspector) Stops() bool { return i.node.saves.Stops() }
 // OutOfTime reports whether commands wait because a step has used up Options.StepBudget.
 func (i Inspector) OutOfTime() bool { return i.node.budget.IsSpent() }
 
-// AwaitsTurn reports whether a client waits only because it shares the node's time with others, or for
-// the ClientDrained event that follows its first reply after a stall.
-func (i Inspector) AwaitsTurn(id ClientID) bool {
-	c := i.node.clients.Get(id)
-	if c != nil && c.Out.Probing() {
-		return !c.Out.AwaitsProbeReply()
+// ResetWait returns how long a driver should delay the ClientDrained event for a ReplyAndDrain effect of the
+// last step. It is 0 unless the client may have given up in a long stall. If the reply resets the connection
+// meanwhile, the driver reports ClientClosed instead, and the rest of the client's pipeline does not run.
+func (i Inspector) ResetWait(id ClientID) time.Duration {
+	if c := i.node.clients.Get(id); c != nil {
+		return c.ResetWait()
 	}
-	return c != nil && c.AwaitsTurn()
+	return 0
 }

@@ -36,13 +36,13 @@ func (n *Node) Unauthenticated(id ClientID) bool {
 }
 
 // Blocked reports whether a client waits in a command such as BLPOP or WAIT, for the end of a
-// pause, or for its turn. Such a client is not idle.
+// pause or a probe, or for its turn. Such a client is not idle.
 func (n *Node) Blocked(id ClientID) bool {
 	c := n.clients.Get(id)
 	if c == nil {
 		return false
 	}
-	isHeld := c.Held&clients.HeldByPause != 0 || c.AwaitsTurn()
+	isHeld := c.Held&clients.HeldByPause != 0 || c.AwaitsTurn() || c.Out.Probing()
 	return isHeld || n.blocking.Of(c) != nil || c.RepliesOwed > 0
 }
 

@@ -30,7 +30,7 @@ type loop struct {
 	// published sends the node's messages on the streams, and may delay those of PUBLISH.
 	published publishBatch
 	// paused are the clients whose input is left unread.
-	paused []pausedClient
+	paused []core.ClientID
 	// tlsPorts accepts TLS clients. It is nil without a TLS port.
 	tlsPorts *tlsPorts
 	// primary leads the clients of the primary port to the primary.
@@ -349,7 +349,7 @@ func (l *loop) execute(effect *core.Effect) {
 		}
 		l.clients.Send(effect.Client, effect.Bytes, effect.Kept)
 		if effect.Kind == core.ReplyAndDrain {
-			l.clients.ReportDrained(effect.Client)
+			l.clients.ReportDrained(effect.Client, core.Inspect(l.node).ResetWait(effect.Client))
 		}
 	case core.CloseClient:
 		if effect.Abort {

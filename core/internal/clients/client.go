@@ -40,6 +40,7 @@ type Client struct {
 	transaction
 	proposals
 	move
+	probe
 }
 
 // proposals holds a client's configuration changes whose outcome is still open.

@@ -92,7 +92,7 @@ const maxWaitingInput = 32 << 10
 // InputWaits reports whether a client goes on sending while its input waits for the node. One that
 // only awaits its reply must still be read, so that the node sees it give up (see input_end.go).
 func (c *Client) InputWaits() bool {
-	if c.Out.Probing() { // an end of the input that the driver read now would look like giving up
+	if c.Out.Probing() { // the rest of the pipeline may be long
 		return true
 	}
 	if !c.sendsAhead() {

@@ -20,13 +20,21 @@ import (
 // endedClient is an open client whose input has ended.
 type endedClient struct {
 	client *Client
-	// hasGivenUp is set if the input ended during a stall.
-	hasGivenUp bool
+	intent intent
 	// executed is the client's Ordinal at its last progress, and until is when it is closed unless
 	// it makes more.
 	executed uint64
 	until    time.Duration
 }
+
+// intent is what a client presumably meant by ending its input.
+type intent uint8
+
+const (
+	hasSentAll    intent = iota // it expects its commands to run, even if it has gone
+	hasGivenUp                  // its commands must not run
+	unknownIntent               // its commands run unless a probe shows that it has gone
+)
 
 // lastReplyWait is how long such a client may wait for a reply or in a stall. It is enough for the
 // primary to remove a silent replica. Without a limit, clients that have gone would use up maxclients.
@@ -44,24 +52,24 @@ const (
 
 // EndInput closes a client once its commands have run and it has their replies.
 func (t *Table) EndInput(c *Client) {
-	e := &endedClient{client: c, hasGivenUp: t.stalledFor(c) >= longStall, executed: c.Ordinal, until: t.at.Now + lastReplyWait}
+	e := &endedClient{client: c, intent: t.intentOf(c), executed: c.Ordinal, until: t.at.Now + lastReplyWait}
 	if !t.closeIfDone(e) {
 		t.ended = append(t.ended, e)
 	}
 }
 
-// stalledFor returns for how long a client's next command has been stalled. That includes the wait for
-// the commit of many earlier replies, unless the client goes on sending. A bulk load on a slow disk
-// spends most of its time in that wait, so the end of its input there does not mean that it has given up.
-func (t *Table) stalledFor(c *Client) time.Duration {
-	if c.Out.AwaitsProbeReply() { // the client has not seen its long stall end
-		return longStall
+// intentOf judges a client whose input ends now. The wait for the commit of many earlier replies is a stall
+// too. But a bulk load on a slow disk spends most of its time in that wait, so the end of its input there
+// does not mean that it has given up.
+func (t *Table) intentOf(c *Client) intent {
+	awaitsCommit := c.Out.FullFor(t.at.Now) >= longStall
+	switch {
+	case t.stalledFor(c, stalls) >= longStall, awaitsCommit && !c.InputWaits():
+		return hasGivenUp
+	case awaitsCommit, c.Out.Probing(), t.stalledFor(c, listed) >= longStall:
+		return unknownIntent
 	}
-	stalled := t.heldFor(c, stalls)
-	if c.InputWaits() {
-		return stalled
-	}
-	return max(stalled, c.Out.FullFor(t.at.Now))
+	return hasSentAll
 }
 
 // HasEnded reports whether CloseEnded has clients to look at.
@@ -107,7 +115,7 @@ func (t *Table) continues(e *endedClient) bool {
 	if !isPaused {
 		awaited |= stalls
 	}
-	return !e.hasGivenUp && c.Waits() && c.Held&^awaited == 0
+	return e.intent != hasGivenUp && c.Waits() && c.Held&^awaited == 0
 }
 
 // firstEndedDeadline returns when CloseEnded must run next, or Never.

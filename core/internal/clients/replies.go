@@ -16,7 +16,7 @@ func (t *Table) ReleaseReplies() {
 			t.ReleaseTo(c)
 			t.out.List(q)
 			if q.Len() == 0 && t.mayHaveGivenUp(c, stalled) {
-				t.out.Probe(q)
+				t.beginProbe(c, stalled)
 			}
 		}
 	}

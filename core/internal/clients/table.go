@@ -77,8 +77,8 @@ type Table struct {
 	// unread is the size of the driver's output queues at the last PollUnread.
 	unread int
 
-	// waits is in order of arrival. An open client has one entry for each listed reason that holds
-	// it.
+	// waits is in the order in which Retest resumes them. An open client has one entry for each listed
+	// reason that holds it.
 	waits []wait
 	// stepBegan is the time at the start of the step, which DEBUG SLEEP does not advance.
 	stepBegan time.Duration

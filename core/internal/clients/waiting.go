@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -64,7 +65,7 @@ type wait struct {
 	under Condition
 	// began is when the wait began, and end when it times out, or Never.
 	began, end time.Duration
-	// stalledAt is when the command began a stall that pauses the input, in this wait or an earlier one, or Never.
+	// stalledAt is when the command began to stall, in this wait or an earlier one, or Never.
 	stalledAt time.Duration
 }
 
@@ -75,7 +76,7 @@ func (t *Table) Hold(reason Hold, c *Client, end time.Duration) {
 		under := t.host.Condition(reason)
 		under.Over = false // a wait goes on if its condition ceases to be over
 		stalledAt := step.Never
-		if reason&stalls&^HeldByConfig != 0 && under.Cause != waits.Pause { // the driver reads on in those two
+		if reason&stalls != 0 {
 			stalledAt = t.at.Now
 		}
 		t.waits = append(t.waits, wait{c, reason, under, t.at.Now, end, stalledAt})
@@ -102,7 +103,8 @@ func (c *conditions) changed(w *wait) bool {
 }
 
 // Retest resumes, in order of arrival, the clients whose condition has changed or whose wait has
-// timed out. Those that still have to wait are held again.
+// timed out. Those that still have to wait are held again. Stalled commands keep their order, so that
+// no newer write overtakes one whose client may have given up.
 func (t *Table) Retest() {
 	var released []wait
 	current := conditions{host: t.host}
@@ -121,9 +123,12 @@ func (t *Table) Retest() {
 	for i := range released {
 		if t.host.IsOutOfTime() {
 			t.holdAgain(released[i:])
-			return
+			break
 		}
 		t.resume(&released[i])
+	}
+	if len(released) > 0 {
+		slices.SortStableFunc(t.waits, func(a, b wait) int { return cmp.Compare(a.stalledAt, b.stalledAt) })
 	}
 }
 
@@ -142,8 +147,9 @@ func (t *Table) holdAgain(released []wait) {
 // same cause, the wait goes on instead, so that a long one does not look like many short ones.
 func (t *Table) resume(w *wait) {
 	ordinal := w.client.Ordinal
-	if t.mayHaveGivenUp(w.client, t.at.Now-w.stalledAt) {
-		t.resumeWithProbe(w.client, w.reason)
+	isInputRead := w.reason == HeldByConfig || w.under.Cause == waits.Pause
+	if stall := t.at.Now - w.stalledAt; !isInputRead && t.mayHaveGivenUp(w.client, stall) {
+		t.resumeWithProbe(w.client, w.reason, stall)
 	} else {
 		t.host.Resume(w.client)
 	}
@@ -217,14 +223,15 @@ func (t *Table) Rest(c *Client, took time.Duration) {
 // Contended reports whether a client has had to wait for its turn since the last Rest.
 func (t *Table) Contended() bool { return t.contended }
 
-// heldFor returns for how long the client's next command has waited for one of the listed reasons.
-func (t *Table) heldFor(c *Client, reasons Hold) (longest time.Duration) {
+// stalledFor returns how long ago the client's next command began to stall, if it is held for one of the
+// listed reasons.
+func (t *Table) stalledFor(c *Client, reasons Hold) (longest time.Duration) {
 	if c.Held&reasons == 0 {
 		return 0
 	}
 	for i := range t.waits {
 		if w := &t.waits[i]; w.client == c && w.reason&reasons != 0 {
-			longest = max(longest, t.at.Now-w.began)
+			longest = max(longest, t.at.Now-w.stalledAt)
 		}
 	}
 	return longest

@@ -68,9 +68,6 @@ func (q *Queue) Draining() bool { return q.held&draining != 0 }
 // Probing reports whether the client waits because of Out.Probe.
 func (q *Queue) Probing() bool { return q.held&probing != 0 }
 
-// AwaitsProbeReply reports whether the reply for a probe is still parked.
-func (q *Queue) AwaitsProbeReply() bool { return q.held&(probing|draining) == probing }
-
 // Drained records that all output sent to the client has drained.
 func (q *Queue) Drained() {
 	q.held &^= draining | probing

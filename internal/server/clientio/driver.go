@@ -25,12 +25,12 @@ type Driver interface {
 	// Send queues bytes for a client. They are borrowed until the next Flush. If kept is set, the
 	// caller never modifies them again, so the driver need not copy them.
 	Send(client core.ClientID, bytes []byte, kept bool)
-	// ReportDrained lists the client in Events.Drained once its output has drained, and after a long
-	// stall not before the check of PauseInput.
-	ReportDrained(client core.ClientID)
+	// ReportDrained lists the client in Events.Drained once its output has drained. If resetWait is
+	// positive, it probes the client: it reads nothing for that long after it has written the output, and
+	// lists the client in Events.Closed instead if the connection has been reset by then.
+	ReportDrained(client core.ClientID, resetWait time.Duration)
 	// PauseInput sets whether the driver leaves a client's input unread, from the next Flush on.
-	// After a long stall, the driver first checks that the client is still there. See inputPause.
-	PauseInput(client core.ClientID, pause Pause)
+	PauseInput(client core.ClientID, paused bool)
 	// Finish closes a client after its queued output is written. The client is not listed in
 	// Events.Closed, and its ID is not reused before the next Wait.
 	Finish(client core.ClientID)
@@ -191,7 +191,7 @@ type Options struct {
 	// Throttle is the output queue, in bytes, above which the driver stops reading from a client
 	// that is not stuck. See outputLimiter.
 	Throttle int
-	// MinResetWait lengthens the wait after a pause (see inputPause), for tests on a busy machine.
+	// MinResetWait lengthens a probe (see Driver.ReportDrained), for tests on a busy machine.
 	MinResetWait time.Duration
 	// Coalesce lets the epoll driver delay input briefly under a high load (coalesce-input).
 	Coalesce bool

@@ -96,7 +96,7 @@ func TestOutputKeepsOrder(t *testing.T) {
 		h.Send(id, large, true)
 		h.sendBorrowed(id, large)
 		h.sendBorrowed(id, []byte("more,"), []byte("and more."))
-		h.ReportDrained(id)
+		h.ReportDrained(id, 0)
 		h.Flush()
 		want := slices.Concat([]byte("one,two,three;"), large, large, large, []byte("more,and more."))
 		read := make(chan []byte)
@@ -118,7 +118,7 @@ func TestDrainedAtOnce(t *testing.T) {
 		h := newDriverHarness(t, loop)
 		_, id := h.connect()
 		h.Send(id, []byte("short"), false)
-		h.ReportDrained(id)
+		h.ReportDrained(id, 0)
 		h.Flush()
 		if r := h.Wait(core.Never); !slices.Equal(r.Drained, []core.ClientID{id}) {
 			t.Errorf("drained: %v", r.Drained)

@@ -179,8 +179,6 @@ func (d *epollDriver) endInput(c *epollConnection) {
 		d.close(c)
 	case c.recalled:
 		d.leave(c)
-	case c.isInLongStall(d.options.Clock()) && isReset(uintptr(c.socket)):
-		d.abandon(c)
 	case !c.ended:
 		d.events.Ended = append(d.events.Ended, c.id)
 	}

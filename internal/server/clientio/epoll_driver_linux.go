@@ -197,7 +197,7 @@ func (d *epollDriver) ready(c *epollConnection, events uint32) {
 		c.readable = true
 		c.hungUp = c.hungUp || events&(unix.EPOLLRDHUP|failed) != 0
 		d.enqueue(c)
-		if c.pause != NotPaused && c.hungUp {
+		if c.paused && c.hungUp {
 			d.afterOutput(c)
 		}
 	}

@@ -1,6 +1,10 @@
 package clientio
 
-import "github.com/ember-cluster/ember/core"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+)
 
 // Queued implements Driver.
 func (d *epollDriver) Queued(client core.ClientID) int {
@@ -36,17 +40,17 @@ func (d *epollDriver) touch(c *epollConnection) {
 }
 
 // ReportDrained implements Driver.
-func (d *epollDriver) ReportDrained(client core.ClientID) {
+func (d *epollDriver) ReportDrained(client core.ClientID, resetWait time.Duration) {
 	if c := d.connection(client); c != nil {
-		c.reportDrained = true
+		d.requestDrain(&c.clientState, resetWait)
 		d.touch(c)
 	}
 }
 
 // PauseInput implements Driver.
-func (d *epollDriver) PauseInput(client core.ClientID, pause Pause) {
+func (d *epollDriver) PauseInput(client core.ClientID, paused bool) {
 	if c := d.connection(client); c != nil {
-		d.setPaused(&c.clientState, pause)
+		d.setPaused(&c.clientState, paused)
 		d.touch(c)
 	}
 }

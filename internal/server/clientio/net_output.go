@@ -60,17 +60,17 @@ func (d *netDriver) touch(c *netConnection) {
 }
 
 // ReportDrained implements Driver.
-func (d *netDriver) ReportDrained(client core.ClientID) {
+func (d *netDriver) ReportDrained(client core.ClientID, resetWait time.Duration) {
 	if c := d.connections[client]; c != nil {
-		c.reportDrained = true
+		d.requestDrain(&c.clientState, resetWait)
 		d.touch(c)
 	}
 }
 
 // PauseInput implements Driver.
-func (d *netDriver) PauseInput(client core.ClientID, pause Pause) {
+func (d *netDriver) PauseInput(client core.ClientID, paused bool) {
 	if c := d.connections[client]; c != nil {
-		d.setPaused(&c.clientState, pause)
+		d.setPaused(&c.clientState, paused)
 		d.touch(c)
 	}
 }

@@ -52,7 +52,6 @@ type clientState struct {
 
 // add queues bytes. See Driver.Send for kept.
 func (c *clientState) add(bytes []byte, kept bool) {
-	c.hasReply = true
 	if c.borrowed == nil && c.queue.size == 0 {
 		c.borrowed, c.kept = bytes, kept
 		return
@@ -171,12 +170,12 @@ func (p *outputPolicy) decide(c *clientState, queued int) (do actions) {
 	blocked := c.blocked && !c.broken
 	slow, again := c.mustRead(&p.options, queued, blocked, c.reportDrained)
 	p.checkAt(again)
-	paused := (c.pause != NotPaused || c.resetWait > 0) && p.holdsInput(c)
+	paused := (c.paused || c.resetWait > 0) && p.holdsInput(c)
 	if slowed := slow || paused; slowed != c.slowed {
 		c.slowed = slowed
 		do |= doThrottle
 	}
-	if c.reportDrained && !slow && !p.isInDoubt(c) {
+	if c.reportDrained && !slow && c.resetWait == 0 {
 		c.reportDrained = false
 		do |= doReportDrained
 	}

@@ -1,6 +1,10 @@
 package clientio
 
-import "github.com/ember-cluster/ember/core"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+)
 
 // connection returns the pipe with the given ID, or nil if that is not a pipe's.
 func (d *PipeDriver) connection(client core.ClientID) *pipeConnection {
@@ -28,21 +32,21 @@ func (d *PipeDriver) Send(client core.ClientID, bytes []byte, kept bool) {
 }
 
 // ReportDrained implements Driver.
-func (d *PipeDriver) ReportDrained(client core.ClientID) {
+func (d *PipeDriver) ReportDrained(client core.ClientID, resetWait time.Duration) {
 	if c := d.connection(client); c == nil {
-		d.Driver.ReportDrained(client)
+		d.Driver.ReportDrained(client, resetWait)
 	} else {
-		c.reportDrained = true
+		d.requestDrain(&c.clientState, resetWait)
 		d.touch(c)
 	}
 }
 
 // PauseInput implements Driver.
-func (d *PipeDriver) PauseInput(client core.ClientID, pause Pause) {
+func (d *PipeDriver) PauseInput(client core.ClientID, paused bool) {
 	if c := d.connection(client); c == nil {
-		d.Driver.PauseInput(client, pause)
+		d.Driver.PauseInput(client, paused)
 	} else {
-		d.setPaused(&c.clientState, pause)
+		d.setPaused(&c.clientState, paused)
 		d.touch(c)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Proxied is a client whose bytes goroutines copy to another node's driver and back. The driver must learn when
-// a reply resets the connection (see inputPause), but the goroutine that could notice is then
+// a reply resets the connection (see Driver.ReportDrained), but the goroutine that could notice is then
 // waiting for the driver to read, or has ended. So in those states a reply starts a short watch.
 type Proxied struct {
 	client net.Conn
@@ -22,7 +22,7 @@ type Proxied struct {
 	checksLeft atomic.Int32
 }
 
-// resetCheckInterval is well below the shortest inputPause.resetWait after a single pause.
+// resetCheckInterval is well below the shortest probe after a single stall.
 const resetCheckInterval = 5 * time.Millisecond
 
 // NewProxied joins a client's connection, which runs over socket, with inner, which leads to a
