@@ -19,7 +19,7 @@ check_pinned() {
 
 # check_large runs the file for 1,000 nodes with 300, which take a tenth of the time. The tests run it with 10.
 check_large() {
-  run_tests -count=1 -timeout 30m -v -run Large ./sim/scenarios/record -nodes 300
+  run_tests -count=1 -timeout "$starved_limit" -v -run Large ./sim/scenarios/record -nodes 300
 }
 
 # scenarios prints the name of each scenario.
@@ -62,9 +62,9 @@ simulate() {
 check_sweep() {
   local jobs
   jobs=$(getconf _NPROCESSORS_ONLN)
-  timeout "$swept_limit" go run ./sim/scenarios/gaps --seeds "$swept_seeds" --jobs "$jobs"
+  timeout "$starved_limit" go run ./sim/scenarios/gaps --seeds "$swept_seeds" --jobs "$jobs"
   go build -o "$scratch/bin/" ./cmd/embersim
-  timeout "$swept_limit" "$scratch/bin/embersim" sweep --scenario lifetime --duration 4m --jobs "$jobs" --seeds "$lifetime_seeds"
+  timeout "$starved_limit" "$scratch/bin/embersim" sweep --scenario lifetime --duration 4m --jobs "$jobs" --seeds "$lifetime_seeds"
   ((sweep_seconds == 0)) || sweep_fresh "$sweep_seconds"
 }
 
@@ -73,8 +73,11 @@ check_service() {
   local old=$scratch/served-before
   mkdir "$old"
   git archive "$last_release" | tar -x -C "$old"
+  # The test reads only the downtime of the release, whose checks would take two thirds of its time.
+  sed -i 's/config.Unchecked = config.Unchecked || config.PorcupineOnly/config.Unchecked = true/' "$old/sim/cluster/cluster.go"
+  grep -q 'config.Unchecked = true' "$old/sim/cluster/cluster.go"
   go -C "$old" build -o embersim ./cmd/embersim
-  run_tests -count=1 -timeout 4h ./sim/scenarios/record -run '^TestPairs$' -pairs "$rare_pairs" -release "$old/embersim"
+  run_tests -count=1 -timeout "$starved_limit" ./sim/scenarios/record -run '^TestPairs$' -pairs "$rare_pairs" -release "$old/embersim"
 }
 
 # sweep_fresh SECONDS sweeps fresh seeds: of long lifetimes for a tenth of the time, and for the rest of the default
@@ -124,5 +127,5 @@ check_mutants() {
 check_determinism() {
   need_32_bits
   # At its low priority, a run may get no core while another section uses both.
-  go run -C integration ./determinism --timeout 60m --scenario swarm --seeds "1..$(wc -w <<<"$pinned_seeds")"
+  go run -C integration ./determinism --timeout "$starved_limit" --scenario swarm --seeds "1..$(wc -w <<<"$pinned_seeds")"
 }

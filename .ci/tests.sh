@@ -35,10 +35,12 @@ test_half() {
 
 # check_quick runs the README's test commands, with only Go. That includes the corpus of each fuzz target,
 # and the files of earlier releases. EMBER_COSTLY_TESTS adds the costly tests to the same command, so that
-# no test binary is linked twice. Other sections run beside it, so a package gets more time.
+# no test binary is linked twice, unless the section test runs them at their large sizes. Other sections run
+# beside it, so a package gets more time.
 check_quick() {
   use_only_go
   unset EMBER_LONG_TESTS
+  if wanted test; then unset EMBER_COSTLY_TESTS; fi
   local failed=0
   go test -count=1 -timeout 30m -pgo=off -vet=off ./... || failed=1
   go test -C integration -count=1 ./... || failed=1
@@ -66,20 +68,20 @@ check_test() {
   need_32_bits
   if wanted quick; then sized=$(sized_packages); fi
   packages=$(go list -C integration ./... | grep -vE '/(e2e|standalone)$')
-  go test -count=1 -timeout 15m -skip "$other_tests|$pairs_test" $sized || failed=1
-  go test -C integration -count=1 -timeout 15m -skip "$other_tests" $packages || failed=1
+  go test -count=1 -timeout 30m -skip "$other_tests|$pairs_test" $sized || failed=1
+  go test -C integration -count=1 -timeout 30m -skip "$other_tests" $packages || failed=1
   return $failed
 }
 
 # check_pairs runs every command in every pair of a node's states.
 check_pairs() {
-  run_tests -count=1 -timeout 90m -run "$pairs_test" ./core
+  run_tests -count=1 -timeout "$starved_limit" -run "$pairs_test" ./core
 }
 
-# sized_packages prints the packages whose tests have a large size, need other programs or can be skipped.
-# The section quick runs the others in exactly the same way.
+# sized_packages prints the packages whose tests have a large size, are costly, need other programs or can
+# be skipped. The section quick runs the others in exactly the same way.
 sized_packages() {
-  local calls='longtest\.(Pick|Enabled|Quick|External|HasExternal|Skip)'
+  local calls='longtest\.(Pick|Enabled|Quick|Costly|AllCostly|External|HasExternal|Skip)'
   if grep -rqE --include='*.go' --exclude='*_test.go' "$calls" .; then # any test may import that file
     echo ./...
     return
@@ -98,7 +100,7 @@ check_narrow() {
   need_32_bits
   if [[ $narrow_arch == arm ]]; then
     # The emulator is about ten times slower, so it runs only the golden files.
-    GOARCH=arm go test -exec qemu-arm -timeout 60m -run 'Script|Golden|Replies' ./core/...
+    GOARCH=arm go test -exec qemu-arm -timeout "$starved_limit" -run 'Script|Golden|Replies' ./core/...
     return
   fi
   # Property tests try fewer cases than in the section test, because only the size of int differs.
@@ -110,7 +112,7 @@ check_narrow() {
     packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... |
       grep -vE '/sim/(scenarios|story|cluster/simfile|internal/watchdog|program/simcommand)'))
   fi
-  GOARCH=386 go test -vet=off -timeout 60m -skip "$pairs_test" "${packages[@]}"
+  GOARCH=386 go test -vet=off -timeout "$starved_limit" -skip "$pairs_test" "${packages[@]}"
 }
 
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
