@@ -148,16 +148,13 @@ func TestProbeAwaitsItsReplyAlthoughTheBufferIsEmpty(t *testing.T) {
 	}
 }
 
-// A bulk load on a slow disk would otherwise lose a sync and a quarter in each stall.
+// A bulk load on a slow disk would otherwise lose a quarter of its speed.
 func TestProbeIsShortIfTheStallRepeats(t *testing.T) {
 	const ms = time.Millisecond
-	for name, second := range map[string]struct {
-		gap, stall, wantWait time.Duration
-		wantsDrain           bool
-	}{
-		"it repeats":        {0, 640 * ms, 20 * ms, true},
-		"it is much longer": {0, 800 * ms, 200 * ms, false},
-		"it is much later":  {time.Second, 320 * ms, 80 * ms, false},
+	for name, second := range map[string]struct{ gap, stall, want time.Duration }{
+		"it repeats":        {0, 640 * ms, 20 * ms},
+		"it is much longer": {0, 800 * ms, 200 * ms},
+		"it is much later":  {time.Second, 320 * ms, 80 * ms},
 	} {
 		h := openBehindAFullQueue(t, alwaysSync())
 		stallPipeline(h, 320*ms)
@@ -166,8 +163,8 @@ func TestProbeIsShortIfTheStallRepeats(t *testing.T) {
 		h.tick(second.gap)
 		h.send(0, request("SET", "filler", strings.Repeat("x", 2<<20)))
 		stallPipeline(h, second.stall)
-		if wait, drains := Inspect(h.node).ResetWait(1), slices.Contains(h.drains, 1); wait != second.wantWait || drains != second.wantsDrain {
-			t.Errorf("%s: the wait for a reset is %v, and it has begun: %t", name, wait, drains)
+		if wait, drains := Inspect(h.node).ResetWait(1), slices.Contains(h.drains, 1); wait != second.want || drains {
+			t.Errorf("%s: the wait for a reset is %v, and it has begun without a reply: %t", name, wait, drains)
 		}
 	}
 }
@@ -219,5 +216,20 @@ func TestStallOutlastsItsCause(t *testing.T) {
 	h.persistData()
 	if got := h.do(2, "EXISTS key"); got != replyOK+":0\r\n" {
 		t.Errorf("the other client gets %q", got)
+	}
+}
+
+// The input may have stayed unread for most of the stall.
+func TestProbeFollowsAStallThatEndsInClientPause(t *testing.T) {
+	h := openBehindAFullQueue(t, alwaysSync())
+	h.send(1, "SET key first\r\n")
+	h.send(1, longWrite)
+	h.tick(time.Second)
+	h.open(2)
+	h.send(2, "CLIENT PAUSE 10 WRITE\r\n")
+	h.persistData()
+	h.advance(10 * time.Millisecond)
+	if Inspect(h.node).ResetWait(1) == 0 {
+		t.Error("the client does not wait for a probe")
 	}
 }

@@ -31,14 +31,14 @@ const (
 	resetWaitDivisor = 4
 	// A bulk load on a slow disk stalls again and again. A stall repeats the last one if it begins within
 	// repeatGap and is at most twice as long. The client has just shown that it waits for about that long,
-	// so the wait for a reset is divided by repeatDivisor, and begins even if the reply is still parked.
+	// so the wait for a reset is divided by repeatDivisor.
 	repeatGap     = time.Second
 	repeatDivisor = 8
 )
 
 // mayHaveGivenUp reports whether a probe may show that a client has given up in a stall of that length.
 func (t *Table) mayHaveGivenUp(c *Client, stall time.Duration) bool {
-	if stall < longStall || !c.sendsAhead() || c.Closed || c.Session.Muted() {
+	if stall < longStall || !c.sendsAhead() || c.Closed || c.Session.Muted() || c.Out.Probing() {
 		return false
 	}
 	return !slices.ContainsFunc(t.ended, func(e *endedClient) bool { return e.client == c && e.intent != unknownIntent })
@@ -69,7 +69,7 @@ func (t *Table) beginProbe(c *Client, stall time.Duration) {
 	if repeats {
 		c.resetWait /= repeatDivisor
 	}
-	t.out.Probe(&c.Out, !repeats)
+	t.out.Probe(&c.Out)
 }
 
 // ResetWait returns how long the driver must wait for a reset before it reports the client's output as

@@ -147,8 +147,7 @@ func (t *Table) holdAgain(released []wait) {
 // same cause, the wait goes on instead, so that a long one does not look like many short ones.
 func (t *Table) resume(w *wait) {
 	ordinal := w.client.Ordinal
-	isInputRead := w.reason == HeldByConfig || w.under.Cause == waits.Pause
-	if stall := t.at.Now - w.stalledAt; !isInputRead && t.mayHaveGivenUp(w.client, stall) {
+	if stall := t.at.Now - w.stalledAt; t.mayHaveGivenUp(w.client, stall) {
 		t.resumeWithProbe(w.client, w.reason, stall)
 	} else {
 		t.host.Resume(w.client)

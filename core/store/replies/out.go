@@ -230,12 +230,11 @@ func (o *Out) Send(q *Queue, bytes []byte, drain, kept bool) {
 	o.emit(q, step.Effect{Kind: kind, Client: q.client, Bytes: bytes, Kept: kept})
 }
 
-// Probe makes the client's next commands wait until its output has drained, however little there is. The
-// driver then has the chance to find that the client has gone. If awaitsReply is set and replies are
-// parked, the drain begins only when the first of them has been sent.
-func (o *Out) Probe(q *Queue, awaitsReply bool) {
+// Probe makes the client's next commands wait until a reply has been sent and the output has drained,
+// however little there is. The driver then has the chance to find that the client has gone.
+func (o *Out) Probe(q *Queue) {
 	q.held |= probing
-	if len(q.waiting) == 0 || !awaitsReply {
+	if len(q.waiting) == 0 {
 		o.drainProbe(q)
 	}
 }
