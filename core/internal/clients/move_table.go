@@ -83,8 +83,9 @@ var moveTable = []statePart{
 	},
 	{
 		what: "bookkeeping", fate: ofNode,
-		fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput reserved retained spareLists spareBytes afterStall resetWait passedAt",
+		fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput reserved retained spareLists spareBytes",
 	},
+	{what: "the last probe", fate: ofNode, fields: "afterStall resetWait passedAt"},
 	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking Notices"},
 	{what: "how the client has logged in, which is unknown at the next primary", fate: ofNode, fields: "Credential"},
 	{what: "CLIENT CAPA, because the primary port never redirects", fate: ofNode, fields: "FollowsRedirects"},
