@@ -38,7 +38,10 @@ const (
 
 // mayHaveGivenUp reports whether a probe may show that a client has given up in a stall of that length.
 func (t *Table) mayHaveGivenUp(c *Client, stall time.Duration) bool {
-	if stall < longStall || !c.sendsAhead() || c.Closed || c.Session.Muted() || c.Out.Probing() {
+	if stall < longStall || !c.sendsAhead() {
+		return false
+	}
+	if getsReplies := !c.Closed && !c.Session.Muted(); !getsReplies || c.Out.Probing() {
 		return false
 	}
 	return !slices.ContainsFunc(t.ended, func(e *endedClient) bool { return e.client == c && e.intent != unknownIntent })
