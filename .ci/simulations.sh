@@ -73,9 +73,6 @@ check_service() {
   local old=$scratch/served-before
   mkdir "$old"
   git archive "$last_release" | tar -x -C "$old"
-  # The test reads only the downtime of the release, whose checks would take two thirds of its time.
-  sed -i 's/config.Unchecked = config.Unchecked || config.PorcupineOnly/config.Unchecked = true/' "$old/sim/cluster/cluster.go"
-  grep -q 'config.Unchecked = true' "$old/sim/cluster/cluster.go"
   go -C "$old" build -o embersim ./cmd/embersim
   run_tests -count=1 -timeout "$starved_limit" ./sim/scenarios/record -run '^TestPairs$' -pairs "$rare_pairs" -release "$old/embersim"
 }
