@@ -102,9 +102,9 @@ func (c *conditions) changed(w *wait) bool {
 	return c.now.Over || c.now != w.under
 }
 
-// Retest resumes, in order of arrival, the clients whose condition has changed or whose wait has
-// timed out. Those that still have to wait are held again. Stalled commands keep their order, so that
-// no newer write overtakes one whose client may have given up.
+// Retest resumes the clients whose condition has changed or whose wait has timed out. Those that still
+// have to wait are held again. It leaves the stalled commands first and in order of arrival, so that no
+// newer write overtakes one whose client may have given up.
 func (t *Table) Retest() {
 	var released []wait
 	current := conditions{host: t.host}
