@@ -1,11 +1,14 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // openBehindAFullQueue returns a node whose writes wait for the disk.
@@ -231,5 +234,77 @@ func TestProbeFollowsAStallThatEndsInClientPause(t *testing.T) {
 	h.advance(10 * time.Millisecond)
 	if Inspect(h.node).ResetWait(1) == 0 {
 		t.Error("the client does not wait for a probe")
+	}
+}
+
+// Each write of this pipeline waits only briefly for eviction, but together they wait for long.
+func TestProbeJudgesInputThatEndsInARowOfShortStalls(t *testing.T) {
+	const writes = 30
+	var smallKeys, pipeline strings.Builder
+	for i := range 20_000 {
+		fmt.Fprintf(&smallKeys, "SET small%d value EX 1000\r\n", i)
+	}
+	for i := range writes {
+		fmt.Fprintf(&pipeline, "SETRANGE large%d 30000 x\r\n", i)
+	}
+	for name, test := range map[string]struct {
+		endsAfter time.Duration
+		// verdict is what the driver reports if the node asks for a probe.
+		verdict Event
+		runsAll bool
+	}{
+		"it ends early":             {90 * time.Millisecond, &ClientClosed{Client: 1}, true},
+		"it ends late":              {150 * time.Millisecond, &ClientDrained{Client: 1}, true},
+		"it ends late, and is gone": {150 * time.Millisecond, &ClientClosed{Client: 1}, false},
+	} {
+		h := openHarness(t, testOptions())
+		h.send(0, smallKeys.String())
+		h.take(0)
+		h.expect(0, fmt.Sprint("CONFIG SET maxmemory-policy volatile-random maxmemory ", h.node.memory.Used()), replyOK)
+		h.open(1)
+		h.send(1, pipeline.String())
+		ran := func() int { return strings.Count(h.replies[1], ":") }
+		before := ran()
+		for range test.endsAfter / (10 * time.Millisecond) {
+			h.advance(10 * time.Millisecond)
+		}
+		atEnd := ran()
+		if atEnd == before || atEnd == writes {
+			t.Fatalf("%s: %d writes ran at once, and %d until the input ends", name, before, atEnd)
+		}
+		h.step(&ClientInputEnded{Client: 1})
+		if slices.Contains(h.drains, 1) && Inspect(h.node).ResetWait(1) > 0 {
+			h.step(test.verdict)
+		}
+		for range writes {
+			h.advance(10 * time.Millisecond)
+		}
+		want := atEnd
+		if test.runsAll {
+			want = writes
+		}
+		if ran() != want {
+			t.Errorf("%s: %d writes have run, want %d", name, ran(), want)
+		}
+	}
+}
+
+// Large replies interrupt the stalls, and the input ends while one of them drains.
+func TestShortStallsAddUpAcrossDrains(t *testing.T) {
+	h := openBehindAFullQueue(t, dataOptions(settings.FsyncEverySecond))
+	h.send(1, strings.Repeat("SETRANGE large 0 x\r\nGET filler\r\n", 3))
+	h.tick(60 * time.Millisecond)
+	h.persistData()
+	h.send(0, request("SET", "filler", strings.Repeat("y", 2<<20)))
+	h.drainAll()
+	h.tick(60 * time.Millisecond)
+	h.persistData()
+	if !slices.Contains(h.drains, 1) || Inspect(h.node).ResetWait(1) != 0 {
+		t.Fatalf("the node asks for the drains %v, and not for a plain one", h.drains)
+	}
+	h.drains = nil
+	h.step(&ClientInputEnded{Client: 1})
+	if wait := Inspect(h.node).ResetWait(1); !slices.Contains(h.drains, 1) || wait != 30*time.Millisecond {
+		t.Errorf("the node asks for the drains %v, after %v", h.drains, wait)
 	}
 }

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/step"
@@ -23,6 +24,8 @@ type Client struct {
 	reserved int
 	// lateInput counts the bytes that have arrived while the client waited, since Pending was empty.
 	lateInput int
+	// earlierStalls is how long its commands have stalled since Pending was empty, without the current stall.
+	earlierStalls time.Duration
 	// Ordinal counts the commands executed on this connection.
 	Ordinal uint64
 	Held    Hold

@@ -158,6 +158,7 @@ const largeArgument = 64 << 10
 func (t *Table) SetPending(c *Client, rest []byte) {
 	if len(rest) == 0 {
 		c.lateInput = 0
+		c.earlierStalls = 0
 	}
 	t.replacePending(c, rest)
 	t.InputRoom.Set(int(c.ID), cap(c.Pending))

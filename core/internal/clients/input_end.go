@@ -53,8 +53,22 @@ const (
 // EndInput closes a client once its commands have run and it has their replies.
 func (t *Table) EndInput(c *Client) {
 	e := &endedClient{client: c, intent: t.intentOf(c), executed: c.Ordinal, until: t.at.Now + lastReplyWait}
-	if !t.closeIfDone(e) {
-		t.ended = append(t.ended, e)
+	if t.closeIfDone(e) {
+		return
+	}
+	t.ended = append(t.ended, e)
+	t.probeAfterShortStalls(e)
+}
+
+// probeAfterShortStalls probes a client whose stalls are long only in sum, as they are under eviction. Newer
+// writes may have run between them, so no command runs first. The replies that the client already has must
+// cause the reset.
+func (t *Table) probeAfterShortStalls(e *endedClient) {
+	c := e.client
+	stalled := c.earlierStalls + t.stalledFor(c, listed)
+	if e.intent == hasSentAll && stalled >= longStall && t.continues(e) {
+		e.intent = unknownIntent
+		t.beginProbe(c, stalled)
 	}
 }
 

@@ -83,7 +83,7 @@ var moveTable = []statePart{
 	},
 	{
 		what: "bookkeeping", fate: ofNode,
-		fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput reserved retained spareLists spareBytes",
+		fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput earlierStalls reserved retained spareLists spareBytes",
 	},
 	{what: "the last probe", fate: ofNode, fields: "afterStall resetWait passedAt"},
 	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking Notices"},

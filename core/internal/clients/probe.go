@@ -16,6 +16,8 @@ import (
 //
 //	stall ─► the commands that nothing has overtaken run ─► a reply is sent ─► no reset in time ─► drained
 //
+// A probe also follows the end of the input after many short stalls (see probeAfterShortStalls).
+//
 // The node alone measures the stall. It tells the driver how long to wait for the reset (see ResetWait).
 
 // probe describes a client's current probe, or else its last one.
@@ -63,7 +65,7 @@ func (t *Table) resumeWithProbe(c *Client, reason Hold, stall time.Duration) {
 	}
 }
 
-// beginProbe holds a client after a stall that ends now.
+// beginProbe holds a client after a stall that has lasted until now.
 func (t *Table) beginProbe(c *Client, stall time.Duration) {
 	began := t.at.Now - stall
 	repeats := began-c.passedAt < repeatGap && stall <= 2*c.afterStall

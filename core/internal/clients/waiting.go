@@ -147,7 +147,8 @@ func (t *Table) holdAgain(released []wait) {
 // same cause, the wait goes on instead, so that a long one does not look like many short ones.
 func (t *Table) resume(w *wait) {
 	ordinal := w.client.Ordinal
-	if stall := t.at.Now - w.stalledAt; t.mayHaveGivenUp(w.client, stall) {
+	stall := t.at.Now - w.stalledAt
+	if t.mayHaveGivenUp(w.client, stall) {
 		t.resumeWithProbe(w.client, w.reason, stall)
 	} else {
 		t.host.Resume(w.client)
@@ -159,6 +160,8 @@ func (t *Table) resume(w *wait) {
 			next.began = w.began
 			return
 		}
+	} else if len(w.client.Pending) > 0 {
+		w.client.earlierStalls += max(stall, 0)
 	}
 	t.options.Waits.Record(w.under.Cause, t.at.Now-w.began)
 }

@@ -230,12 +230,12 @@ func (o *Out) Send(q *Queue, bytes []byte, drain, kept bool) {
 	o.emit(q, step.Effect{Kind: kind, Client: q.client, Bytes: bytes, Kept: kept})
 }
 
-// Probe makes the client's next commands wait until a reply has been sent and the output has drained,
-// however little there is. The driver then has the chance to find that the client has gone.
+// Probe makes the client's next commands wait until the output has drained, however little there is, and
+// first for a reply if any is parked. The driver then has the chance to find that the client has gone.
 func (o *Out) Probe(q *Queue) {
 	q.held |= probing
 	if len(q.waiting) == 0 {
-		o.drainProbe(q)
+		o.Send(q, nil, true, false) // even if it is draining, because the driver must learn of the probe
 	}
 }
 
