@@ -244,9 +244,9 @@ func (l *Layout) Succeeds(heir, old topology.NodeID) bool {
 }
 
 // Waits reports whether time alone may make a change due, because a node is pinned, is syncing or
-// may return.
+// may return, or because a failover may not come.
 func (l *Layout) Waits() bool {
-	return slices.ContainsFunc(l.nodes, func(n *node) bool {
+	return slices.ContainsFunc(l.active, l.awaitsFailover) || slices.ContainsFunc(l.nodes, func(n *node) bool {
 		syncing := n.up && !n.synced
 		mayReturn := !n.up && !n.lost
 		return n.pinned || syncing || mayReturn

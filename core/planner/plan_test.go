@@ -317,10 +317,9 @@ func TestPlannerKeepsASuccessorForItsShard(t *testing.T) {
 	}
 }
 
-// Both shards lack a third member. The successor of a primary waits for the failover, because its
-// shard would otherwise keep one copy beside another that has three.
-func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
-	t.Parallel()
+// newModelWithASuccessor returns two shards that lack a third member. Node 5 is a spare at the address
+// of node 3, which is the primary of the second.
+func newModelWithASuccessor(t *testing.T) *planModel {
 	var nodes []topology.Node
 	for _, host := range []int{1, 2, 3, 4, 3} {
 		nodes = append(nodes, topology.Node{Host: fmt.Sprint("10.0.0.", host)})
@@ -330,9 +329,32 @@ func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
 	m.apply(topology.AddMember{Shard: topology.ShardID{3}, Epoch: 3, Node: topology.NodeID{4}, NodeEpoch: 4})
 	m.converge(false)
 	m.setPolicy(topology.Policy{Shards: 2, Members: 3})
+	return m
+}
+
+// The successor of a primary waits for the failover, because its shard would otherwise keep one copy
+// beside another that has three.
+func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
+	t.Parallel()
+	m := newModelWithASuccessor(t)
 	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Suspected}
 	m.converge(true)
 	if shard, _ := m.state.ShardOf(topology.NodeID{5}); shard.ID != (topology.ShardID{3}) {
+		t.Errorf("the successor is in shard %v\n%v", shard.ID, m.state)
+	}
+}
+
+// If no replica takes over, the successor of the primary goes to a shard that can use it.
+func TestPlannerStopsWaitingForAFailover(t *testing.T) {
+	t.Parallel()
+	m := newModelWithASuccessor(t)
+	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Failed}
+	if m.plan() || !NewLayout(m.state, m.condition).Waits() {
+		t.Fatalf("the planner does not wait for the failover\n%v", m.state)
+	}
+	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Failed, Lost: true}
+	m.plan()
+	if shard, _ := m.state.ShardOf(topology.NodeID{5}); shard.ID != (topology.ShardID{1}) {
 		t.Errorf("the successor is in shard %v\n%v", shard.ID, m.state)
 	}
 }

@@ -61,7 +61,7 @@ func (l *Layout) fillShard(s *shard) *Change {
 		if n.shard == s || !l.available(n, s) {
 			continue
 		}
-		if !urgent || (mayLeaveNow(n) && !neededAtHome(n, s)) {
+		if !urgent || (mayLeaveNow(n) && !l.neededAtHome(n, s)) {
 			free = append(free, n)
 		}
 	}
@@ -103,7 +103,7 @@ func (l *Layout) fillShard(s *shard) *Change {
 //
 // Nodes that return together join, and their predecessors are flagged, in any order. If they took
 // each other's places, a shard could end up in one domain, and without a spare it would stay there.
-func neededAtHome(n *node, s *shard) (needed bool) {
+func (l *Layout) neededAtHome(n *node, s *shard) (needed bool) {
 	for _, old := range n.heirOf {
 		home := old.shard
 		if home == s {
@@ -113,11 +113,18 @@ func neededAtHome(n *node, s *shard) (needed bool) {
 		if !old.lost {
 			remaining--
 		}
-		canServe := home.primary.up || len(home.copies()) > 0 // perhaps after a failover
+		canServe := home.primary.up || l.awaitsFailover(home)
 		fillable := home != n.shard && home.active && canServe
 		needed = needed || (fillable && remaining <= len(s.members))
 	}
 	return needed
+}
+
+// awaitsFailover reports whether a replica is expected to take over from a shard's primary. The wait
+// ends when the primary has been down for long, because the replicas may be unable or configured not to.
+func (l *Layout) awaitsFailover(s *shard) bool {
+	overdue := l.conditions(s.primary.ID).Lost // unlike s.primary.lost, which a successor sets at once
+	return !s.primary.up && !overdue && len(s.copies()) > 0
 }
 
 // available reports whether a node could become a replica of another shard.
