@@ -91,3 +91,38 @@ func TestRolesDoNotNameANodeThatHasLeft(t *testing.T) {
 		}
 	}
 }
+
+// An operator does not take a slot from a failed node that still runs, which the guarantees forbid.
+// If that node stays cut off, the operator gives up in time for the run to end.
+func TestOperatorLeavesTheSlotOfARunningNode(t *testing.T) {
+	for _, unhealed := range []bool{false, true} {
+		config := DefaultConfig(1, 3, 0)
+		config.Operators = 1
+		config.Chaos = 30 * time.Second
+		config.FullCoverage = false
+		config.Nodes[0].Unhealed = unhealed
+		order := func(args ...string) sim.Input {
+			return sim.Input{At: 20 * time.Second, Host: operator.Name(1), Args: args}
+		}
+		c, err := New(config, sim.Plan{
+			Inputs: []sim.Input{
+				order("node-2", "CLUSTER", "DELSLOTS", "4"),
+				order("node-2", "CLUSTER", "ADDSLOTS", "4"),
+				order("node-3", "CLUSTER", "DELSLOTS", "5"),
+			},
+			Faults: []sim.Fault{{At: time.Second, Kind: sim.FaultPartition, Hosts: []string{"node-1"}}},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.chaos()
+		c.heal()
+		c.settle()
+		if failure := c.World.Failure(); failure != nil {
+			t.Errorf("unhealed %v: %v", unhealed, failure)
+		}
+		if shard, _ := c.facts.Nodes[1].State().Owner(4); shard.Primary != c.env.IDs[0] {
+			t.Errorf("unhealed %v: the slot's owner is %v", unhealed, shard.Primary)
+		}
+	}
+}

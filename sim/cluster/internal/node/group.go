@@ -53,8 +53,8 @@ type Hooks struct {
 	// AfterStep, if not nil, is called when a step's effects have been carried out.
 	AfterStep func(*facts.Node)
 
-	// DeletedSlot returns the slot of the DELSLOTS that the operator at an address is sending to
-	// the slot's owner, if it is. Only a run with operators needs it.
+	// DeletedSlot returns the slot of the DELSLOTS that the operator at an address is sending, if
+	// it is. Only a run with operators needs it.
 	DeletedSlot func(operator netip.Addr) (slots.Slot, bool)
 	// AwaitsShutdown reports whether an operator has sent SHUTDOWN to a node after a time, and has
 	// got no reply. Only the checks need it.

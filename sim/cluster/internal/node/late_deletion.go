@@ -9,12 +9,12 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// CLUSTER DELSLOTS that is meant for a slot's owner may reach a node that has lost the slot since.
-// If that node considers the new owner failed, the command takes the slot away from it. The
+// CLUSTER DELSLOTS may reach a node that does not own the slot, for example because it has lost the
+// slot since. If that node considers the owner failed, the command takes the slot away from it. The
 // guarantees require an operator to stop such an owner first, because it would go on serving the
-// slot. So the driver closes that connection, and the operator looks for the owner again.
+// slot. So while the owner runs, the driver closes that connection, and the operator tries again.
 
-// deletions has the slot of each connection on which an operator sends DELSLOTS to its owner.
+// deletions has the slot of each connection on which an operator sends DELSLOTS.
 type deletions map[transport.StreamID]slots.Slot
 
 // dropsDeletion reports whether an event has such a command, and if so closes its connection.

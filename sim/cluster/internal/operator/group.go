@@ -92,15 +92,13 @@ func (g *Group) Notes() (notes []view.Step) {
 	return notes
 }
 
-// DeletedSlot returns the slot of the DELSLOTS that the operator at an address is sending to the
-// slot's owner, if it is.
+// DeletedSlot returns the slot of the DELSLOTS that the operator at an address is sending, if it is.
 func (g *Group) DeletedSlot(from netip.Addr) (slots.Slot, bool) {
 	o := g.operators[from.As4()[3]-1]
-	if o.idle() || len(o.queue[0].args) < 2 || !strings.EqualFold(o.queue[0].args[1], "DELSLOTS") {
+	if o.idle() {
 		return 0, false
 	}
-	kind, slot := layout.CutNumber(o.queue[0].host)
-	return slots.Slot(slot), kind == "owner"
+	return o.queue[0].deletedSlot()
 }
 
 // AwaitsShutdown reports whether an operator has sent SHUTDOWN to a node after a time, and has got

@@ -428,6 +428,9 @@ func (g *Group) isFutile(o *command, tried bool) bool {
 	if g.env.Facts.PartlyHealed && o.movesKeys() && g.lacksAnEnd(o.args[1]) {
 		return true
 	}
+	if o.attempts > 3 && g.env.Facts.PartlyHealed && g.deletesUnhealedSlot(o) {
+		return true // it is dropped for as long as the slot's owner runs and is flagged as failed
+	}
 	if tried && !g.env.Goals.HasQuorum(g.env.Goals.Goal()) {
 		return true // nothing can commit any more
 	}
@@ -439,6 +442,27 @@ func (g *Group) isFutile(o *command, tried bool) bool {
 		i := g.env.IndexOf(strings.TrimLeft(arg, "@#"))
 		return i >= 0 && (g.env.Goals.Gone(i) || g.env.Goals.LogFailed(i))
 	})
+}
+
+// deletesUnhealedSlot reports whether a command is DELSLOTS of a slot whose owner keeps its faults.
+func (g *Group) deletesUnhealedSlot(o *command) bool {
+	slot, deletes := o.deletedSlot()
+	state := g.env.Goals.Goal().State
+	if !deletes || state == nil {
+		return false
+	}
+	shard, _ := state.Owner(slot)
+	owner := g.env.Facts.IndexOf(shard.Primary)
+	return owner >= 0 && !g.env.Goals.Healed(owner)
+}
+
+// deletedSlot returns the slot of a command that is DELSLOTS of one slot.
+func (o *command) deletedSlot() (slots.Slot, bool) {
+	if len(o.args) != 3 || !strings.EqualFold(o.args[1], "DELSLOTS") {
+		return 0, false
+	}
+	slot, err := slots.Parse(o.args[2])
+	return slot, err == nil
 }
 
 // wasForgotten reports whether self-repair has removed a leaving node, which is now alone in a new cluster.
