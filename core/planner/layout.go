@@ -14,6 +14,8 @@ type Condition struct {
 	Health topology.Health
 	// Lost is set if the node has not been alive for so long that another should take its place.
 	Lost bool
+	// FailsOver is set if the node is a primary from which a replica is expected to take over soon.
+	FailsOver bool
 	// Pinned is set if the node has objected to a change, and must stay as it is for now.
 	Pinned bool
 	// Vote says whether raft still counts on a draining node.

@@ -337,7 +337,7 @@ func newModelWithASuccessor(t *testing.T) *planModel {
 func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
 	t.Parallel()
 	m := newModelWithASuccessor(t)
-	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Suspected}
+	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Suspected, FailsOver: true}
 	m.converge(true)
 	if shard, _ := m.state.ShardOf(topology.NodeID{5}); shard.ID != (topology.ShardID{3}) {
 		t.Errorf("the successor is in shard %v\n%v", shard.ID, m.state)
@@ -348,7 +348,7 @@ func TestPlannerKeepsASuccessorDuringAFailover(t *testing.T) {
 func TestPlannerStopsWaitingForAFailover(t *testing.T) {
 	t.Parallel()
 	m := newModelWithASuccessor(t)
-	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Failed}
+	m.conditions[topology.NodeID{3}] = Condition{Health: topology.Failed, FailsOver: true}
 	if m.plan() || !NewLayout(m.state, m.condition).Waits() {
 		t.Fatalf("the planner does not wait for the failover\n%v", m.state)
 	}

@@ -120,11 +120,9 @@ func (l *Layout) neededAtHome(n *node, s *shard) (needed bool) {
 	return needed
 }
 
-// awaitsFailover reports whether a replica is expected to take over from a shard's primary. The wait
-// ends when the primary has been down for long, because the replicas may be unable or configured not to.
+// awaitsFailover reports whether a replica is expected to take over from a shard's primary.
 func (l *Layout) awaitsFailover(s *shard) bool {
-	overdue := l.conditions(s.primary.ID).Lost // unlike s.primary.lost, which a successor sets at once
-	return !s.primary.up && !overdue && len(s.copies()) > 0
+	return l.conditions(s.primary.ID).FailsOver && len(s.copies()) > 0
 }
 
 // available reports whether a node could become a replica of another shard.
