@@ -10,9 +10,10 @@ import (
 )
 
 // CLUSTER DELSLOTS may reach a node that does not own the slot, for example because it has lost the
-// slot since. If that node considers the owner failed, the command takes the slot away from it. The
-// guarantees require an operator to stop such an owner first, because it would go on serving the
-// slot. So while the owner runs, the driver closes that connection, and the operator tries again.
+// slot since. If that node considers the owner failed, the command takes the slot away from it, and an
+// ADDSLOTS may follow. The guarantees require an operator to stop the owner before that, because it would
+// go on serving the slot. So while the owner runs, the driver closes the connection of the DELSLOTS, and
+// the operator tries again.
 
 // deletions has the slot of each connection on which an operator sends DELSLOTS.
 type deletions map[transport.StreamID]slots.Slot
